@@ -1,5 +1,5 @@
 // What members tell each other about who is there.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decodeReplies, encodeReplies } from '../../src/cluster/liveness/replies.ts'
 import { decodeMessage, encodeMessage, messageBytesMax, sizeOfMessage } from '../../src/cluster/swim/codec.ts'
 import type { Message } from '../../src/cluster/swim/index.ts'
@@ -8,9 +8,9 @@ import type { FuzzTarget } from './target.ts'
 
 const refusals = ['frame-malformed', 'format-unsupported', 'frame-too-large'] as const
 
-export function gossipTargets(): FuzzTarget[] {
+export async function gossipTargets(): Promise<FuzzTarget[]> {
   const id = fc.bigInt({ min: 1n, max: 9n })
-  const drawn = fc.sample(anyMessage({ id, cluster: id }), { seed: 1, numRuns: 60 })
+  const drawn = await fc.sample(anyMessage({ id, cluster: id }), { seed: 1, numRuns: 60 })
   const fitting = drawn.filter((message) => sizeOfMessage(message) <= messageBytesMax)
   const messages: Message[] = [...new Map(fitting.map((message) => [message.kind, message])).values()]
   return [

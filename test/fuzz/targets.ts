@@ -29,7 +29,7 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...kafkaTargets(),
     ...backupTargets(),
     ...(await backupStoreTargets()),
-    ...gossipTargets(),
+    ...(await gossipTargets()),
     ...redisTargets(),
     ...redisPeerTargets(),
     ...luaTargets(),

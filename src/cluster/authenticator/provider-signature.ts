@@ -1,5 +1,5 @@
 // Checks the signature of a provider's token. docs/internals/design/dependencies.md says why no library does it.
-import { createPublicKey } from 'node:crypto'
+import { createPublicKey, type webcrypto } from 'node:crypto'
 import { messageOf } from '../../base/util/index.ts'
 import type { PublishedKey } from './provider-keys.ts'
 import { decodePart, isSigned, webTokenMethods } from './web-tokens.ts'
@@ -39,7 +39,7 @@ export function signatureProblem(token: string, keys: readonly PublishedKey[]): 
   let problem = `its key is not for ${alg}`
   for (const key of fitting.slice(0, triedKeysMax)) {
     try {
-      const publicKey = createPublicKey({ key: { ...key }, format: 'jwk' })
+      const publicKey = createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' })
       if (isSigned(method, publicKey, Buffer.from(signed), Buffer.from(signature, 'base64url')))
         return undefined
       problem = 'its signature is wrong'

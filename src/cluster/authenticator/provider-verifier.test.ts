@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { constants, createHmac, generateKeyPairSync, type KeyPairKeyObjectResult, sign } from 'node:crypto'
+import { constants, createHmac, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 import test from 'node:test'
 import { JwtVerifier } from 'aws-jwt-verify'
 import { messageOf } from '../../base/util/index.ts'
@@ -122,7 +122,11 @@ const pss = (saltLength: number) => ({ padding: constants.RSA_PKCS1_PSS_PADDING,
 const ecdsa = { dsaEncoding: 'ieee-p1363' }
 
 /** A token with this algorithm in its header, and the key as a provider publishes it. */
-function signedWith(alg: string, pair: KeyPairKeyObjectResult, options: object = {}) {
+function signedWith(
+  alg: string,
+  pair: { publicKey: KeyObject; privateKey: KeyObject },
+  options: object = {},
+) {
   const hash = alg.startsWith('Ed') ? null : `sha${alg.slice(2)}`
   const token = tokenOf({}, { alg }, (signed) => sign(hash, signed, { key: pair.privateKey, ...options }))
   return { alg, token, key: { ...pair.publicKey.export({ format: 'jwk' }), kid: 'first' } }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { anyMessage } from '../../../test/support/gossip/messages.ts'
 import { hexFromBytes, isQuorateError, utf8Encode } from '../../base/util/index.ts'
 import { decodeMessage, encodeMessage, messageBytesMax, sizeOfMessage, valueBytesMax } from './codec.ts'
@@ -19,8 +19,8 @@ const sender: MemberRecord = {
 const id = fc.bigInt({ min: 1n, max: 0xffff_ffff_ffff_ffffn })
 const message = anyMessage({ id, cluster: fc.oneof(fc.constant(0n), id) })
 
-test('every message comes back from its bytes, and its size is known before', () => {
-  fc.assert(
+test('every message comes back from its bytes, and its size is known before', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       fc.pre(sizeOfMessage(sent) <= messageBytesMax)
       const bytes = encodeMessage(sent)
@@ -30,7 +30,7 @@ test('every message comes back from its bytes, and its size is known before', ()
   )
 })
 
-test('arbitrary and damaged bytes cause only errors with a code and a reason', () => {
+test('arbitrary and damaged bytes cause only errors with a code and a reason', async () => {
   const isRefusal = (error: unknown): boolean =>
     isQuorateError(error, 'frame-malformed', 'format-unsupported', 'frame-too-large') &&
     error.message.length > 10
@@ -46,8 +46,10 @@ test('arbitrary and damaged bytes cause only errors with a code and a reason', (
     if (sizeOfMessage(decoded) <= messageBytesMax)
       assert.deepEqual(decodeMessage(encodeMessage(decoded)), decoded)
   }
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => check(Uint8Array.from([1, ...bytes]))))
-  fc.assert(
+  await fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => check(Uint8Array.from([1, ...bytes]))),
+  )
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat({ max: 255 }), fc.boolean(), (sent, at, byte, isCut) => {
       fc.pre(sizeOfMessage(sent) <= messageBytesMax)
       const bytes = encodeMessage(sent)

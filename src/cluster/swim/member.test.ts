@@ -1,7 +1,7 @@
 // One member alone: what it sends and reports when others send it this or that.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { testTimings } from '../../../test/support/gossip/cluster.ts'
 import { anyMessage } from '../../../test/support/gossip/messages.ts'
 import { SeededRandom } from '../../base/util/index.ts'
@@ -80,7 +80,7 @@ test('each round reaches every member once, in an order of its own', () => {
   const others = [2n, 3n, 4n, 5n, 6n, 7n, 8n, 9n]
   const gossip = memberWith(...others)
   const targets: bigint[] = []
-  for (let { deadlineMs, messages } = gossip.tick(0); targets.length < 24; ) {
+  for (let { deadlineMs, messages } = gossip.tick(0); targets.length < 24;) {
     for (const { message } of messages) {
       if (message.kind !== 'ping') continue
       targets.push(message.to)
@@ -258,13 +258,13 @@ test('rumours are told by urgency, then the least told first, and never beyond t
   assert.equal(queue.size, 0)
 })
 
-test('no message that the format allows breaks a member, and its own messages keep the limit', () => {
+test('no message that the format allows breaks a member, and its own messages keep the limit', async () => {
   const id = fc.bigInt({ min: 1n, max: 6n })
   const inputs = fc.array(fc.tuple(anyMessage({ id, cluster: fc.constant(7n) }), fc.nat({ max: 3000 })), {
     minLength: 1,
     maxLength: 12,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, (steps) => {
       const gossip = createGossip({ ...options, membersMax: 4, random: new SeededRandom(1) }, 0)
       let nowMs = 0

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { memberStatuses, type SplitRule } from './contract.ts'
 import { oldestAlive, sideGoesOn } from './coordinator.ts'
 import { EntryTable } from './entries.ts'
@@ -13,13 +13,13 @@ const standing = fc.record({
   status: fc.constantFrom(...memberStatuses),
 })
 
-test('news of a member have one order, so the same news end in the same record whatever their order', () => {
+test('news of a member have one order, so the same news end in the same record whatever their order', async () => {
   const lastOf = (news: readonly (typeof standing extends fc.Arbitrary<infer T> ? T : never)[]): string => {
     const last = news.reduce((known, next) => (compareStandings(next, known) > 0 ? next : known))
     // A removal has no generation: it is about the identity.
     return last.status === 'removed' ? 'removed' : JSON.stringify(last)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(standing, { minLength: 1, maxLength: 6 }), fc.nat(), (news, at) => {
       const turned = [...news.slice(at % news.length), ...news.slice(0, at % news.length)]
       assert.equal(lastOf(turned), lastOf(news))

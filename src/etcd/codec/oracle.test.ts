@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import {
@@ -223,8 +223,8 @@ for (const message of topLevel) {
   const arbitrary = arbitraryOf(message)
   const type = protobufTypeOf(message)
 
-  test(`${message.name}: protobufjs reads what we write, and we read what it writes`, () => {
-    fc.assert(
+  test(`${message.name}: protobufjs reads what we write, and we read what it writes`, async () => {
+    await fc.assert(
       fc.property(arbitrary, (value) => {
         const written = encode(value)
         const read = type.toObject(type.decode(written), {
@@ -241,8 +241,8 @@ for (const message of topLevel) {
     )
   })
 
-  test(`${message.name}: truncated or changed input decodes or fails with frame-malformed`, () => {
-    fc.assert(
+  test(`${message.name}: truncated or changed input decodes or fails with frame-malformed`, async () => {
+    await fc.assert(
       fc.property(
         arbitrary,
         fc.nat(),

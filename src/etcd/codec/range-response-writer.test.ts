@@ -1,7 +1,7 @@
 // Compares responses that are written pair by pair with those of encodeRangeResponse.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { concatBytes, hexFromBytes, utf8Encode } from '../../base/util/index.ts'
 import { encodeRangeResponse, type KeyValue, type RangeResponse, RangeResponseWriter } from './index.ts'
 
@@ -46,8 +46,8 @@ function written({ kvs, more, count }: RangeResponse): Uint8Array | readonly Uin
   return response.finish(more, count)
 }
 
-test('a response written pair by pair has the same bytes as one encoded at once', () => {
-  fc.assert(
+test('a response written pair by pair has the same bytes as one encoded at once', async () => {
+  await fc.assert(
     fc.property(responses, (message) => {
       assert.ok(Buffer.from(wholeOf(written(message))).equals(encodeRangeResponse(message)))
     }),
@@ -55,8 +55,8 @@ test('a response written pair by pair has the same bytes as one encoded at once'
   )
 })
 
-test('concurrent responses share no bytes, and finished ones are never overwritten', () => {
-  fc.assert(
+test('concurrent responses share no bytes, and finished ones are never overwritten', async () => {
+  await fc.assert(
     fc.property(fc.array(responses, { minLength: 2, maxLength: 4 }), (messages) => {
       const open = messages.map(() => new RangeResponseWriter(header))
       const longest = Math.max(...messages.map(({ kvs }) => kvs.length))
@@ -76,8 +76,8 @@ test('concurrent responses share no bytes, and finished ones are never overwritt
   )
 })
 
-test('copied pairs can be added to another response', () => {
-  fc.assert(
+test('copied pairs can be added to another response', async () => {
+  await fc.assert(
     fc.property(responses, fc.array(fc.nat({ max: 12 }), { maxLength: 4 }), (message, cuts) => {
       const { kvs, more, count } = message
       const whole = new RangeResponseWriter(header)

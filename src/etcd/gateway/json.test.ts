@@ -1,7 +1,7 @@
 // Compares requests and responses with protobufjs, which reads etcd's own .proto files. Mistakes are in testdata.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describeApi, type FieldDescriptor, type MessageDescriptor } from '../codec/index.ts'
 import { requestFromJson } from './json-request.ts'
@@ -80,7 +80,7 @@ for (const { name, request, response } of methods) {
     continue
   if (!(root.lookup(response.name) instanceof protobuf.Type)) continue
   compared++
-  test(`${name}: the JSON of requests and answers means the same as in protobufjs`, () => {
+  test(`${name}: the JSON of requests and answers means the same as in protobufjs`, async () => {
     const [requestType, responseType] = [root.lookupType(request.name), root.lookupType(response.name)]
     const check = (plain: Plain, answer: Plain): void => {
       const bytes = requestFromJson(JSON.stringify(plain), request)
@@ -88,7 +88,7 @@ for (const { name, request, response } of methods) {
       const written = new Uint8Array(responseType.encode(responseType.fromObject(answer)).finish())
       assert.deepEqual(JSON.parse([...jsonPieces(written, response)].join('')), answer)
     }
-    fc.assert(fc.property(arbitraryOf(request), arbitraryOf(response), check), { seed, numRuns: 40 })
+    await fc.assert(fc.property(arbitraryOf(request), arbitraryOf(response), check), { seed, numRuns: 40 })
   })
 }
 
@@ -109,7 +109,7 @@ test('a large answer comes in pieces', () => {
   assert.equal((JSON.parse(pieces.join('')) as { kvs: unknown[] }).kvs.length, 5_000)
 })
 
-test('every text reads like in JSON.parse, or fails with a JsonError', () => {
+test('every text reads like in JSON.parse, or fails with a JsonError', async () => {
   const plain = (value: ReturnType<typeof readJson>): unknown => {
     if (value?.kind === 'array') return value.items.map(plain)
     if (value?.kind === 'string') return value.text
@@ -140,7 +140,7 @@ test('every text reads like in JSON.parse, or fails with a JsonError', () => {
       const place = at % text.length
       return text.slice(0, place) + letter + text.slice(place + 1)
     })
-  fc.assert(fc.property(fc.oneof(fc.json(), changed), check), { seed, numRuns: 500 })
+  await fc.assert(fc.property(fc.oneof(fc.json(), changed), check), { seed, numRuns: 500 })
 })
 
 test('depth and number of values are limited, and long numbers and texts cost no more than their length', () => {

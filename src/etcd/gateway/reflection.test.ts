@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import protobuf from 'protobufjs'
-import descriptor from 'protobufjs/ext/descriptor/index.js'
+import descriptor from 'protobufjs/ext/descriptor.js'
 import { type GrpcStream, type GrpcStreamHandlers, wholeResponse } from '../../net/grpc/index.ts'
 import { createReflectionServices } from './reflection.ts'
 
@@ -9,8 +9,10 @@ import { createReflectionServices } from './reflection.ts'
 const { root } = protobuf.parse(`
 syntax = "proto3";
 message Request {
-  string file_by_filename = 3; string file_containing_symbol = 4; bytes extension = 5; string extensions = 6;
-  string list_services = 7;
+  oneof question {
+    string file_by_filename = 3; string file_containing_symbol = 4; bytes extension = 5; string extensions = 6;
+    string list_services = 7;
+  }
 }
 message Response { Request original_request = 2; Files files = 4; Name extensions = 5; Services services = 6; Failure error = 7; }
 message Files { repeated bytes file = 1; }
@@ -19,9 +21,6 @@ message Name { string name = 1; }
 message Failure { int32 code = 1; string message = 2; }
 `)
 const [requestType, responseType] = [root.lookupType('Request'), root.lookupType('Response')]
-
-/** The extension adds this method to the library's class, but not to its type. */
-const rootOf = (protobuf.Root as unknown as { fromDescriptor(set: object): protobuf.Root }).fromDescriptor
 
 interface Answer {
   readonly files?: { readonly file: readonly Uint8Array[] }
@@ -70,8 +69,13 @@ test("a file comes with all that it imports, and describes etcd's messages", () 
     { fileByFilename: 'etcd/api/etcdserverpb/rpc.proto' },
   ]) {
     const files = ask(question).files?.file ?? []
-    const set = { file: files.map((bytes) => descriptor.FileDescriptorProto.decode(Uint8Array.from(bytes))) }
-    const described = rootOf(set).resolveAll()
+    const set = {
+      file: files.map(
+        (bytes) =>
+          descriptor.FileDescriptorProto.decode(Uint8Array.from(bytes)) as descriptor.IFileDescriptorProto,
+      ),
+    }
+    const described = protobuf.Root.fromDescriptor(set, { keepCase: true }).resolveAll()
     const etcd = new protobuf.Root()
       .loadSync('node_modules/etcd3/proto/rpc.proto', { keepCase: true })
       .resolveAll()

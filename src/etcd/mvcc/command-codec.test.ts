@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   bytesFromHex,
   hexFromBytes,
@@ -123,8 +123,8 @@ const command = fc.oneof(
   fc.tuple(plainCommand, count).map(([one, accessVersion]): Command => ({ ...one, accessVersion })),
 )
 
-test('every command survives encoding and decoding', () => {
-  fc.assert(
+test('every command survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(command, (one) => {
       assert.deepEqual(decodeCommand(encodeCommand(one)), one)
     }),
@@ -132,8 +132,8 @@ test('every command survives encoding and decoding', () => {
   )
 })
 
-test('a truncated or changed command fails only with a format error', () => {
-  fc.assert(
+test('a truncated or changed command fails only with a format error', async () => {
+  await fc.assert(
     fc.property(command, fc.nat(), fc.nat({ max: 255 }), (one, place, byte) => {
       const whole = encodeCommand(one)
       const at = place % whole.length

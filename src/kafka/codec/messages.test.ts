@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { generate } from '../../../tools/generate-kafka-codec.ts'
 import {
@@ -103,7 +103,7 @@ function unformatted(text: string): string {
   return `${words.sort().join(' ')}\n${code.replace(/[\s,()]+/g, ' ')}`
 }
 
-test('every message in every version is read as it was written', () => {
+test('every message in every version is read as it was written', async () => {
   let versions = 0
   for (const struct of messages) {
     const read = functions[`read${struct.name}`] as Read
@@ -115,13 +115,13 @@ test('every message in every version is read as it was written', () => {
         assert.deepEqual(read(reader, version), message)
         assert.equal(reader.remaining, 0)
       })
-      fc.assert(property, { seed, numRuns: 5 })
+      await fc.assert(property, { seed, numRuns: 5 })
     }
   }
   assert.ok(versions > 300)
 })
 
-test('truncated, changed and random bytes are read or refused with frame-malformed', () => {
+test('truncated, changed and random bytes are read or refused with frame-malformed', async () => {
   for (const struct of messages) {
     const read = functions[`read${struct.name}`] as Read
     const version = struct.versions.last
@@ -140,7 +140,7 @@ test('truncated, changed and random bytes are read or refused with frame-malform
         readOrRefuse(read, noise, version)
       },
     )
-    fc.assert(property, { seed, numRuns: 5 })
+    await fc.assert(property, { seed, numRuns: 5 })
   }
 })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
-import { assignors, type Subscriber } from './epoch-assignor.ts'
+import { type Assignment, assignors, type Subscriber } from './epoch-assignor.ts'
 import type { TopicTable } from './epoch-contract.ts'
 import { noPartitions, without } from './partition-sets.ts'
 
@@ -59,7 +59,7 @@ test('the uniform assignor moves only what has to move', () => {
         target: noPartitions,
       })
     else members.splice(random.between(0, members.length), 1)
-    const assignment = assign(members, topics)
+    const assignment: Assignment = assign(members, topics)
     const sizes = [...assignment.values()].map(({ size }) => size)
     assert.ok(Math.max(...sizes) - Math.min(...sizes) <= 1, `balanced: ${sizes}`)
     let moved = 0

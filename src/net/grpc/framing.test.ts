@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join, relative } from 'node:path'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { runTestdata } from '../../../test/support/testdata.ts'
 import { bytesFromHex, concatBytes, printableBytes } from '../../base/util/index.ts'
 import { frameMessage, MessageDecoder, type MessageLimits, wholeMessage } from './framing.ts'
@@ -73,13 +73,13 @@ runTestdata(relative('.', join(import.meta.dirname, 'testdata')), () => {
   }
 })
 
-test('the decoder returns every message, however the bytes are split', () => {
+test('the decoder returns every message, however the bytes are split', async () => {
   const limits: MessageLimits = { messageBytesMax: 100_000, decompress: undefined }
   const message = fc.oneof(
     fc.uint8Array({ maxLength: 20 }),
     fc.uint8Array({ minLength: 20_000, maxLength: 40_000 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 5 }), fc.array(fc.nat(30_000)), (messages, cuts) => {
       const whole = concatBytes(messages.map(frameMessage))
       const decoder = new MessageDecoder(limits)
@@ -121,8 +121,8 @@ test('a small message does not keep its large read in memory', () => {
   assert.ok(request.buffer.byteLength <= 16_384)
 })
 
-test('any text can be encoded and decoded as grpc-message', () => {
-  fc.assert(
+test('any text can be encoded and decoded as grpc-message', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const encoded = encodeGrpcMessage(text)
       assert.match(encoded, /^[\x20-\x7e]*$/)
@@ -131,8 +131,8 @@ test('any text can be encoded and decoded as grpc-message', () => {
   )
 })
 
-test('a formatted timeout is never shorter than the original, and at most 0.1 % longer', () => {
-  fc.assert(
+test('a formatted timeout is never shorter than the original, and at most 0.1 % longer', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 1e12, noNaN: true }), (timeoutMs) => {
       const parsed = parseTimeout(formatTimeout(timeoutMs)) ?? Number.NaN
       assert.ok(parsed >= timeoutMs * 0.999_999_999 && parsed <= timeoutMs * 1.001 + 0.000_001, `${parsed}`)

@@ -2,7 +2,7 @@
 // report the end of each stream once.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { concatBytes } from '../../base/util/index.ts'
 import { ServerConnection } from './connection.ts'
 import {
@@ -77,8 +77,8 @@ const step = fc.oneof(
 )
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never
 
-test('no sequence of frames makes a connection throw, exceed a window or send on a closed stream', () => {
-  fc.assert(
+test('no sequence of frames makes a connection throw, exceed a window or send on a closed stream', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 20, maxLength: 80, size: 'max' }),
       fc.integer({ min: 1, max: 40 }),

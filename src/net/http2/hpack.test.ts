@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join, relative } from 'node:path'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { runTestdata } from '../../../test/support/testdata.ts'
 import { bytesFromHex, hexFromBytes, printableBytes, utf8Encode } from '../../base/util/index.ts'
 import { HpackDecoder, HpackEncoder, HpackError, headerList } from './hpack.ts'
@@ -68,8 +68,8 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('allow' as const), bytes: fc.integer({ min: 0, max: 300 }) }),
 )
 
-test('the decoder returns what the encoder was given, at every table size', () => {
-  fc.assert(
+test('the decoder returns what the encoder was given, at every table size', async () => {
+  await fc.assert(
     fc.property(fc.array(list, { minLength: 4, maxLength: 4 }), fc.array(step), (constants, steps) => {
       const encoder = new HpackEncoder()
       const decoder = new HpackDecoder({ tableBytesMax: 4096, listBytesMax: 1_000_000 })
@@ -88,14 +88,14 @@ test('the decoder returns what the encoder was given, at every table size', () =
   )
 })
 
-test('a block decoded in parts gives the same list and the same table as in one piece', () => {
+test('a block decoded in parts gives the same list and the same table as in one piece', async () => {
   const limits = { tableBytesMax: 256, listBytesMax: 500 }
   const value = fc
     .oneof({ weight: 4, arbitrary: fc.nat(20) }, fc.nat(300), fc.nat(3_000))
     .map((length) => 'v'.repeat(length))
   const field = fc.tuple(fc.constantFrom('a', 'b', 'c', ':path'), value)
   const block = fc.record({ fields: fc.array(field, { maxLength: 5 }), cuts: fc.array(fc.nat(4_000)) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(block, { maxLength: 8 }), (blocks) => {
       const [encoder, whole, parts] = [new HpackEncoder(), new HpackDecoder(limits), new HpackDecoder(limits)]
       encoder.allowTable(limits.tableBytesMax)
@@ -130,7 +130,7 @@ test('a block in parts is refused when it ends inside a field or has an endless 
   }, /name is longer than 960 bytes/)
 })
 
-test('any input gives a list or an HpackError, and the cache changes no result', () => {
+test('any input gives a list or an HpackError, and the cache changes no result', async () => {
   const limits = { tableBytesMax: 256, listBytesMax: 2_000 }
   const block = fc.oneof(
     fc.uint8Array({ maxLength: 30 }),
@@ -141,7 +141,7 @@ test('any input gives a list or an HpackError, and the cache changes no result',
       )
       .map((parts) => bytesFromHex(parts.join(''))),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(block, { maxLength: 12 }), (blocks) => {
       const caching = new HpackDecoder(limits)
       const history: Uint8Array[] = []

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { voterSet } from '../../../test/support/raft/disk.ts'
 import {
   AssertionError,
@@ -49,8 +49,8 @@ test('a newer version and truncated payloads are rejected with their error codes
   }
 })
 
-test('arbitrary bytes cause only errors with a code', () => {
-  fc.assert(
+test('arbitrary bytes cause only errors with a code', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       try {
         decodeConfiguration(Uint8Array.from([1, ...bytes]))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compareBytes, hexFromBytes, SeededRandom } from '../../base/util/index.ts'
 import { createMemoryBackend, createStore, type Pair, type Store, type StoreBackend } from './index.ts'
 import { OrderedEntries } from './overlay.ts'
@@ -121,7 +121,7 @@ test('an empty or too long key is an assertion error', () => {
   store.put('meta', new Uint8Array(1978), bytes('x'))
 })
 
-test('ordered entries equal a sorted list after splits and removals', () => {
+test('ordered entries equal a sorted list after splits and removals', async () => {
   const operation = fc.tuple(fc.boolean(), fc.uint8Array({ minLength: 1, maxLength: 2 }))
   const property = fc.property(fc.array(operation, { maxLength: 1500, size: 'max' }), (operations) => {
     const entries = new OrderedEntries()
@@ -147,5 +147,5 @@ test('ordered entries equal a sorted list after splits and removals', () => {
       assert.equal(entries.get(key) !== undefined, model.has(hexFromBytes(key)))
     }
   })
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })

@@ -17,7 +17,7 @@ import {
 } from '../../../test/support/storage/harness.ts'
 import { crc32c, isQuorateError, SeededRandom } from '../../base/util/index.ts'
 import type { SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
-import type { WriteAheadLog } from './log-contract.ts'
+import type { RecoveredGroup, WriteAheadLog } from './log-contract.ts'
 import { openWriteAheadLog } from './write-ahead-log.ts'
 
 const hardStatePath = `${directory}/hard-state`
@@ -351,7 +351,10 @@ test('random damage in the last batch is rejected, or cut without forgetting how
     })
     if (reopened === undefined) continue
     for (const [i, writer] of writers.entries()) {
-      const { end, endBeforeCut } = reopened.recovered[i] ?? { end: logStart, endBeforeCut: undefined }
+      const { end, endBeforeCut }: Pick<RecoveredGroup, 'end' | 'endBeforeCut'> = reopened.recovered[i] ?? {
+        end: logStart,
+        endBeforeCut: undefined,
+      }
       if (end.index === writer.end.index) continue
       cut++
       assert.ok(

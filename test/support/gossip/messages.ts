@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { utf8Encode } from '../../../src/base/util/index.ts'
 import { accusersMax, addressBytesMax, keyBytesMax } from '../../../src/cluster/swim/codec.ts'
 import {

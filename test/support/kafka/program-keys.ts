@@ -80,10 +80,12 @@ export function keysOf(
     work(requests, wired).then(resolve, (error) =>
       reject(isQuorateError(error, 'stopped') ? new QuorateError('outcome-unknown', error.message) : error),
     )
-    return await promise.finally(() => {
+    try {
+      return await promise
+    } finally {
       timer.cancel()
-      return sleep(time, 1)
-    })
+      await sleep(time, 1)
+    }
   }
 
   const range = ({ range: operation }: Reading) =>
