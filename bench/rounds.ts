@@ -35,7 +35,7 @@ export class Rounds {
 /** Resolves when `count` processes have done what follows a load, which would otherwise slow the next side. */
 export async function untilIdle(processorMs: () => number, count: number, stepMs: number): Promise<void> {
   const untilMs = performance.now() + idleWaitMsMax
-  for (let before = processorMs(); performance.now() < untilMs; ) {
+  for (let before = processorMs(); performance.now() < untilMs;) {
     await sleep(stepMs)
     const now = processorMs()
     if (now - before <= idleShareMax * stepMs * count) return

@@ -114,7 +114,7 @@ class ListReader {
   page(bytes: Buffer, at: number, end: number): void {
     this.more = false
     let [keyAt, keyEnd] = [0, 0]
-    for (const fields = this.#response.reset(bytes, at, end); fields.next(); ) {
+    for (const fields = this.#response.reset(bytes, at, end); fields.next();) {
       const inner = this.#inner.reset(bytes, fields.at, fields.end)
       if (fields.number === 3) this.more = fields.value === 1
       else if (fields.number === 1) {

@@ -70,7 +70,7 @@ export class Log {
   async #writeAll(): Promise<void> {
     this.#isWriting = true
     while (this.#waiting.length > 0) {
-      for (let before = -1; before !== this.#count; ) {
+      for (let before = -1; before !== this.#count;) {
         if (this.#count >= gatheredCountMax || this.#size >= gatheredBytesMax) break
         before = this.#count
         await setImmediate()

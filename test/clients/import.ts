@@ -173,7 +173,7 @@ test('etcdctl make-mirror copies keys and every change from etcd to Quorate, and
     })
     const untilEqual = async (): Promise<void> => {
       const expected = JSON.stringify(await contentOf(source))
-      for (const end = performance.now() + 20_000; JSON.stringify(await contentOf(target)) !== expected; ) {
+      for (const end = performance.now() + 20_000; JSON.stringify(await contentOf(target)) !== expected;) {
         assert.ok(performance.now() < end && mirror.exitCode === null, `${source.endpoint} is mirrored`)
         await sleep(50)
       }

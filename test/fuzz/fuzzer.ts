@@ -99,7 +99,7 @@ export class Fuzzer {
     if (what.startsWith('takes')) return input
     let smallest = input
     for (let size = smallest.length >> 1; size > 0; size >>= 1) {
-      for (let at = 0; at + size <= smallest.length; ) {
+      for (let at = 0; at + size <= smallest.length;) {
         const shorter = new Uint8Array(smallest.length - size)
         shorter.set(smallest.subarray(0, at))
         shorter.set(smallest.subarray(at + size), at)

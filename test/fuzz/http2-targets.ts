@@ -39,7 +39,7 @@ const blocks: FuzzTarget = {
     const decoder = new HpackDecoder({ tableBytesMax: 4096, listBytesMax: 2_000 })
     let fields = 0
     let tooLarge = 0
-    for (let at = 0; at < input.length; ) {
+    for (let at = 0; at < input.length;) {
       const end = at + 1 + (input[at] as number)
       try {
         const list = decoder.decode(input.subarray(at + 1, end))

@@ -247,7 +247,7 @@ function readStream(stream: Uint8Array, step: number): string {
 function sealFrames(input: Uint8Array): Uint8Array {
   const sealed = input.slice()
   const view = new DataView(sealed.buffer)
-  for (let position = 1; position + frameHeaderSize <= sealed.length; ) {
+  for (let position = 1; position + frameHeaderSize <= sealed.length;) {
     const size = Math.min(view.getUint32(position + 8, true), sealed.length - position - frameHeaderSize)
     const payload = sealed.subarray(position + frameHeaderSize, position + frameHeaderSize + size)
     view.setUint32(position + 12, crc32c(payload), true)

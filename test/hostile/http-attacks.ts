@@ -4,10 +4,7 @@ import type { Attack, AttackKind } from './attack.ts'
 import { fillTopic, packedBatch, recordWithHeaders } from './kafka-attacks.ts'
 
 export type HttpAttackName =
-  | 'http unfinished bodies'
-  | 'http costly json'
-  | 'http dense reads'
-  | 'http slow readers'
+  'http unfinished bodies' | 'http costly json' | 'http dense reads' | 'http slow readers'
 
 const pauseMs = 100
 const denseTopic = 'hostile-http'

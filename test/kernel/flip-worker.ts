@@ -120,7 +120,7 @@ async function describe(
   if (recovered === undefined) return 'an empty log'
   const { hardState, base, end } = recovered
   const entries: Entry[] = []
-  for (let next = base.index + 1; next <= end.index; ) {
+  for (let next = base.index + 1; next <= end.index;) {
     const read: { entries: readonly Entry[] } = await node.log.read(0, next, end.index + 1, readBytesMax)
     entries.push(...read.entries)
     next += read.entries.length

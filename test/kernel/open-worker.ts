@@ -6,8 +6,7 @@ const { configFromFlags, parseFlags, createEnvironment, startServer } = product
 
 /** `arguments` are the flags of the program. `close` closes the open server, if any. Each order gets one reply. */
 export type Order =
-  | { readonly how: 'open'; readonly arguments: readonly string[] }
-  | { readonly how: 'close' }
+  { readonly how: 'open'; readonly arguments: readonly string[] } | { readonly how: 'close' }
 export type Reply = { readonly how: 'open' | 'closed' } | { readonly how: 'failed'; readonly text: string }
 
 let server: Awaited<ReturnType<typeof startServer>> | undefined

@@ -124,7 +124,7 @@ test('a topic that fills the disk of one member fails for producers only, until 
   const { first, second, admin, produce, redisAt } = await startTwoOfThree(t, ['--disk-budget=160MiB'])
   let count = 0
   // A refusal may end again, because the member releases its log.
-  for (let isRefused = false; !isRefused; ) {
+  for (let isRefused = false; !isRefused;) {
     const isKnown = await isRefusing(first, 'kafka', 'disk')
     // Until gossip has told the first member, a producer could use up the small reserve that is left for Redis.
     if (!isKnown && (await isRefusing(second, 'kafka', 'disk'))) continue

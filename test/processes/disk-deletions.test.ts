@@ -124,7 +124,7 @@ for (const [name, ...flags] of [
     const protocols = clientsOf(0)
     await awaitWrites(protocols)
     // A refusal can end again, because the node releases its log.
-    for (let acceptedMs = performance.now(); performance.now() - acceptedMs < refusedMs; )
+    for (let acceptedMs = performance.now(); performance.now() - acceptedMs < refusedMs;)
       if (await protocols[name].write(valueBytes)) acceptedMs = performance.now()
     await small.end('SIGKILL')
     fillDisk(join(volume, 'filler'))

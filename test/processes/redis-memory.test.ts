@@ -60,7 +60,7 @@ test('a full node refuses writes, and values of another size get the memory of d
     let next = 0
     // A refusal can be for garbage, or for pages that the node has not yet given up.
     await eventually(`room for values of ${size} bytes`, async () => {
-      for (let isRefused = false; !isRefused; ) {
+      for (let isRefused = false; !isRefused;) {
         assert.ok(numbers.length * size < budgetBytes, 'the budget holds')
         const { count, stored } = await write(size, next)
         next += count

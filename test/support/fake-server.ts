@@ -559,7 +559,7 @@ function encodeLine(value: unknown): Uint8Array {
 
 /** Returns the lines up to the first invalid one. */
 function* decodeLines(bytes: Uint8Array): Generator<{ value: unknown; endsAt: number }> {
-  for (let start = 0; ; ) {
+  for (let start = 0; ;) {
     const end = bytes.indexOf(0x0a, start)
     if (end < 0) return
     const line = utf8Decode(bytes.subarray(start, end)) ?? ''

@@ -293,7 +293,7 @@ export class RedisLoad {
 
   async #untilReply(writer: number, list: List, request: () => readonly string[]): Promise<Reply> {
     const { time } = this.#world
-    for (const endMs = time.monotonicMs() + timeoutMs; ; ) {
+    for (const endMs = time.monotonicMs() + timeoutMs; ;) {
       const reply = await this.#call(writer, list.at, request())
       const error = errorOf(reply)
       if (error === undefined) return reply

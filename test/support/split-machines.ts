@@ -104,7 +104,7 @@ export class SplitMachines extends TransactionMachines {
     await this.run(() => group.catchUp(4 * timeoutMs))
     const { startOffset, endOffset } = group.partition(partitionName(topic, partition))
     const values: string[] = []
-    for (let offset = startOffset; offset < endOffset; ) {
+    for (let offset = startOffset; offset < endOffset;) {
       const batches = await this.run(() => group.read(partitionName(topic, partition), offset, 100_000))
       offset = lastOffsetOf(present(batches.at(-1), 'a read returns a batch')) + 1
       for (const batch of batches) {

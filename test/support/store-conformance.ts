@@ -15,7 +15,7 @@ export function runConformance(
       const medium = await createMedium()
       try {
         const steps = run({ ...medium, follow })
-        for (let step = steps.next(); step.done !== true; ) step = steps.next(await step.value)
+        for (let step = steps.next(); step.done !== true;) step = steps.next(await step.value)
       } finally {
         await medium.dispose()
       }

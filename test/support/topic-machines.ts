@@ -283,7 +283,7 @@ export class TopicMachines {
     const broker = this.brokerOf(present(this.leaderOf(topic, partition), 'the partition has a leader'))
     const values: string[] = []
     const { startOffset, endOffset } = broker.partition(topic, partition)
-    for (let offset = startOffset; offset < endOffset; ) {
+    for (let offset = startOffset; offset < endOffset;) {
       for (const batch of await this.run(() => broker.read(topic, partition, offset, 1_000))) {
         for (const record of readRecords(batch)) {
           assert.equal(record.offset, offset)

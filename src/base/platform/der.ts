@@ -10,7 +10,7 @@ export interface DerItem {
  */
 export function derItemsOf(bytes: Buffer): DerItem[] {
   const items: DerItem[] = []
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const [type = 0, first = 0] = bytes.subarray(position)
     const sizeBytes = first < 128 ? 0 : first - 128
     if (first === 128 || sizeBytes > 4 || position + 2 + sizeBytes > bytes.length) throw malformed()

@@ -62,7 +62,7 @@ export async function lockDirectory(directory: string, options: LockOptions = {}
   }
   try {
     await refuseForeignDirectory(directory, 'member')
-    for (let hasBallast = true; ; ) {
+    for (let hasBallast = true; ;) {
       try {
         return await lockOnce(directory, options, watched)
       } catch (error) {

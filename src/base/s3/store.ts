@@ -84,7 +84,7 @@ class S3Store implements ObjectStore {
     key: string,
     { start, end }: ByteRange = wholeRange,
   ): AsyncGenerator<Uint8Array, void, void> {
-    for (let position = start; position < end; ) {
+    for (let position = start; position < end;) {
       const { bytes, totalBytes } = await this.#read(key, position, Math.min(rangeBytes, end - position))
       if (bytes.length === 0) return
       yield bytes

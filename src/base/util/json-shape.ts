@@ -5,11 +5,7 @@ import { QuorateError } from './errors.ts'
  * releases add some; a name that ends with `?` may be missing.
  */
 export type JsonShape =
-  | 'string'
-  | 'number'
-  | 'boolean'
-  | readonly [JsonShape]
-  | { readonly [name: string]: JsonShape }
+  'string' | 'number' | 'boolean' | readonly [JsonShape] | { readonly [name: string]: JsonShape }
 
 /** The value of a JSON text from another process. `what` names it in the error, `frame-malformed`. */
 export function parseShaped<Value>(text: string | undefined, shape: JsonShape, what: string): Value {

@@ -120,7 +120,7 @@ export function* sortInSteps<Item>(
   const left = yield* sortInSteps(items.slice(0, items.length >> 1), compare)
   const right = yield* sortInSteps(items.slice(items.length >> 1), compare)
   const sorted: Item[] = []
-  for (let i = 0, j = 0; i < left.length || j < right.length; ) {
+  for (let i = 0, j = 0; i < left.length || j < right.length;) {
     const isLeft = j === right.length || (i < left.length && compare(left[i] as Item, right[j] as Item) <= 0)
     if (sorted.push((isLeft ? left[i++] : right[j++]) as Item) % sortedRunSize === 0) yield
   }

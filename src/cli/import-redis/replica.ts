@@ -55,7 +55,7 @@ export class Replica {
     this.receivedOffset = Number(offset)
     // Without a size, a mark follows the file, and commands wait for the first acknowledgement.
     const end = size === undefined ? Number.POSITIVE_INFINITY : Number(size)
-    for (let tail = ''; this.fileBytes < end && tail !== mark; ) {
+    for (let tail = ''; this.fileBytes < end && tail !== mark;) {
       const bytes = await connection.bytes(this.#silenceMs)
       const own = bytes.subarray(0, Math.min(bytes.length, end - this.fileBytes))
       writeAt(file, own, this.fileBytes)

@@ -19,8 +19,7 @@ export async function temporaryFile(): Promise<FileHandle> {
 
 export function writeAt(file: FileHandle, bytes: Uint8Array, position: number): void {
   try {
-    for (let at = 0; at < bytes.length; )
-      at += writeSync(file.fd, bytes, at, bytes.length - at, position + at)
+    for (let at = 0; at < bytes.length;) at += writeSync(file.fd, bytes, at, bytes.length - at, position + at)
   } catch (error) {
     throw new QuorateError(
       'cancelled',

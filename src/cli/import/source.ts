@@ -112,7 +112,7 @@ export async function hasKeys(client: MemberClient): Promise<boolean> {
 /** All pairs of a running cluster as of a revision, in the order of their keys. */
 export async function* pairsOf(client: MemberClient, revision: number): AsyncGenerator<KeyValue, void, void> {
   let limit = firstPageKeys
-  for (let key: Uint8Array | undefined = zero; key !== undefined; ) {
+  for (let key: Uint8Array | undefined = zero; key !== undefined;) {
     const { kvs, more }: RangeResponse = await readPage(client, { key, revision, limit })
     yield* kvs
     const last = kvs.at(-1)

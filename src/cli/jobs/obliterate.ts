@@ -62,7 +62,7 @@ async function obliterate(client: Client, kafka: KafkaClient, name: string): Pro
 }
 
 async function deleteKeys(client: Client, prefix: string): Promise<void> {
-  for (let after: Uint8Array | undefined; ; ) {
+  for (let after: Uint8Array | undefined; ;) {
     const page = await client.list(prefix, { after, limit: keysPerStep, keysOnly: true })
     const [first, last] = [page[0]?.key, page.at(-1)?.key]
     if (first === undefined || last === undefined) return

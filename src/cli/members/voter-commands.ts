@@ -68,7 +68,7 @@ export async function runPromote(args: KeyArguments): Promise<void> {
   const endMs = performance.now() + args.timeoutMs
   await withMember(args, async (client, members) => {
     const { id, isLearner } = memberNamed(members, name)
-    for (let isVoter = !isLearner; !isVoter; ) {
+    for (let isVoter = !isLearner; !isVoter;) {
       try {
         await client.call('/etcdserverpb.Cluster/MemberPromote', encodeMemberIdRequest({ id }))
         isVoter = true

@@ -44,7 +44,4 @@ export interface ServingMessage {
 }
 
 export type FromChild =
-  | ServingMessage
-  | { readonly kind: 'memory'; readonly bytes: number }
-  | MemberMessage
-  | StepMessage
+  ServingMessage | { readonly kind: 'memory'; readonly bytes: number } | MemberMessage | StepMessage

@@ -73,7 +73,7 @@ export class Balance {
   #takeSteps(running: readonly HeldGroup[]): void {
     const active = new Set(running.flatMap(({ voters, move }) => differing(voters, move?.former ?? [])))
     const open = new Set(this.#nodes.filter(({ id }) => this.#needs.has(id)))
-    for (let steps = 0; steps < stepsMax; ) {
+    for (let steps = 0; steps < stepsMax;) {
       const node = lowest(open, (one) => [-Math.abs(this.#scale.excess(one))])
       if (node === undefined) break
       const step = this.#bestStep(node, this.#needs.get(node.id), margins.goOn)

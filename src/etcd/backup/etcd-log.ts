@@ -43,7 +43,7 @@ export function changesAfter(files: Iterable<Uint8Array>, appliedIndex: number):
 
 function* entriesOf(file: Uint8Array): Generator<{ index: number; isChange: boolean }, void, void> {
   let checksum = 0
-  for (let at = 0; at + 8 <= file.length; ) {
+  for (let at = 0; at + 8 <= file.length;) {
     const head = new ByteReader(file, at).u64()
     if (head === 0n) return
     const start = at + 8

@@ -17,7 +17,7 @@ export function* itemsOfFirstFormat(
 ): Generator<StateItem, { revision: number; compactRevision: number }, void> {
   const reader = new StateItemReader()
   let ending = { revision: 1, compactRevision: -1 }
-  for (let at = magic.length; at + 4 <= source.size; ) {
+  for (let at = magic.length; at + 4 <= source.size;) {
     const size = new ByteReader(source.read(at, 4)).u32()
     if (size === 0) break
     at += 4

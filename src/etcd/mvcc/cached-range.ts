@@ -45,7 +45,7 @@ export function* visitThroughCache(
   visitor: ChunkVisitor,
 ): Generator<void, void, void> {
   const reader = new CachedReader(view, bounds, visitor)
-  for (let next: Uint8Array | undefined = bounds.first; next !== undefined; ) {
+  for (let next: Uint8Array | undefined = bounds.first; next !== undefined;) {
     next = reader.readOn(next)
     if (next !== undefined && reader.hasBudget) continue
     reader.cacheChunks()

@@ -203,10 +203,7 @@ export interface TransactionResult {
   readonly revision: number
 }
 export type OperationResult =
-  | (RangeResult & { readonly revision: number })
-  | PutResult
-  | DeleteRangeResult
-  | TransactionResult
+  (RangeResult & { readonly revision: number }) | PutResult | DeleteRangeResult | TransactionResult
 export interface LeaseGrantResult {
   readonly kind: 'leaseGrant'
   readonly id: LeaseId

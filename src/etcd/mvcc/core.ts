@@ -424,7 +424,7 @@ class Core implements ConsistentCore {
     const scrub = new StoreScrub(this.#tables)
     this.#tables.scrub = scrub
     try {
-      for (const slices = scrub.run(); generation === this.#generation; ) {
+      for (const slices = scrub.run(); generation === this.#generation;) {
         const slice = slices.next()
         if (slice.done === true) return slice.value
         yield slice.value

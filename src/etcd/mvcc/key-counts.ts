@@ -70,7 +70,7 @@ function* countByChanges(view: View, bounds: KeyBounds): Generator<void, number 
   if (keys.newest - revision > changesLeft) return undefined
   // A paused command may add changes to its revision while this count is paused. The index did not have them either.
   const end = revisionKey(keys.revision + 1, keys.changes)
-  for (let first = revisionKey(revision + 1, 0); ; ) {
+  for (let first = revisionKey(revision + 1, 0); ;) {
     let work = sliceWork
     let last: Uint8Array | undefined
     for (const { key, value } of keys.tables.range('revisions', { first, end })) {

@@ -469,7 +469,7 @@ export function visitEntries(
   packedLeaf: Uint8Array,
   visit: (encodedKey: Uint8Array, row: Uint8Array) => void,
 ): void {
-  for (let at = 0; at < packedLeaf.length; ) {
+  for (let at = 0; at < packedLeaf.length;) {
     const end = at + headSize + keySizeAt(packedLeaf, at)
     visit(packedLeaf.subarray(at + headSize, end), rowAt(packedLeaf, at))
     at = end

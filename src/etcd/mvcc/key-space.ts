@@ -213,7 +213,7 @@ export class KeySpace {
     const hasLease = lease === undefined ? undefined : (row: Uint8Array): boolean => rowLease(row) === lease
     const rowKey = new Uint8Array(revisionKeySize)
     let run: DeletedRun | undefined
-    for (let first: Uint8Array | undefined = bounds.first; first !== undefined; ) {
+    for (let first: Uint8Array | undefined = bounds.first; first !== undefined;) {
       yield
       const { packedLeaf, count, next } = this.index.takeFromLeaf({ first, end: bounds.end }, hasLease)
       first = next

@@ -44,7 +44,7 @@ function createCore(directDeletesMax?: number) {
   }
   /** Does all background work. Returns the rows of the largest batch. */
   const settle = (): number => {
-    for (let rowsMax = 0; ; ) {
+    for (let rowsMax = 0; ;) {
       while (core.maintain());
       const rows = flush()
       if (rows === 0) return rowsMax

@@ -402,7 +402,7 @@ export function* executeDelete(keys: KeySpace, operation: DeleteRangeOperation):
   const previous: KeyValue[] = []
   let deleted = 0
   const bounds = encodeBounds(operation.key, operation.rangeEnd)
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     if (bounds !== undefined && keys.changes >= keys.directDeletesMax) {
       yield* keys.deleteMany(bounds, undefined, (old) => {
         deleted++

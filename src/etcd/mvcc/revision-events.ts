@@ -30,7 +30,7 @@ export class RevisionEvents {
     const byKey = this.#byKey
     const lowest = watched.kind === 'key' ? watched.key : watched.first
     let first = 0
-    for (let high = byKey.length; first < high; ) {
+    for (let high = byKey.length; first < high;) {
       const middle = (first + high) >>> 1
       if (compareBytes(keyOf(byKey[middle]), lowest) < 0) first = middle + 1
       else high = middle

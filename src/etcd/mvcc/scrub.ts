@@ -25,7 +25,7 @@ export class StoreScrub {
   /** Yields the bytes of each slice. Returns false if the rows differ from those that were written. */
   *run(): Generator<number, boolean, void> {
     for (const table of stateTables) {
-      for (const at = this.#table; this.#table === at; ) yield this.#readSlice(table)
+      for (const at = this.#table; this.#table === at;) yield this.#readSlice(table)
     }
     return this.#hash === this.#tables.contentHash && this.#rows === this.#tables.rowCount
   }

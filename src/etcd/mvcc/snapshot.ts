@@ -260,7 +260,7 @@ export class SnapshotDecoder {
 
   /** Decodes the whole items from `first` on. Returns the position after them. */
   #takeItems(bytes: Uint8Array, first: number): number {
-    for (let at = first; ; ) {
+    for (let at = first; ;) {
       const size = itemSize(bytes, at)
       if (size === undefined || at + size > bytes.length) return at
       const reader = new ByteReader(bytes, at, at + size)

@@ -32,7 +32,7 @@ export function* sortInSlices<Item>(
     for (let first = 0; first < length; first += 2 * width) {
       const middle = Math.min(first + width, length)
       const end = Math.min(middle + width, length)
-      for (let left = first, right = middle; left < middle || right < end; ) {
+      for (let left = first, right = middle; left < middle || right < end;) {
         const isLeft =
           right === end || (left < middle && counted(from[left] as Item, from[right] as Item) <= 0)
         to.push(from[isLeft ? left++ : right++] as Item)

@@ -33,7 +33,7 @@ export function* visitInterval(
 
 export function* visitBounds(view: View, bounds: KeyBounds, visit: Visitor): Generator<void, void, void> {
   const { end } = bounds
-  for (let { first } = bounds; ; ) {
+  for (let { first } = bounds; ;) {
     let work = sliceWork
     let last: Uint8Array | undefined
     const spend = (encodedKey: Uint8Array, done: number): boolean => {

@@ -117,7 +117,7 @@ class IntervalIndex<T> {
   }
 
   add(interval: TextInterval, value: T): void {
-    for (let node = this.#root; node !== undefined; ) {
+    for (let node = this.#root; node !== undefined;) {
       const order = compareIntervals(interval, node)
       if (order === 0) {
         node.values.add(value)

@@ -159,7 +159,7 @@ async function changeAccess(
   node.entropy.fill(tokenKey)
   const catalog = catalogOf(node.group, node.core, node.time)
   const guard = guardOf(node.time, call)
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const plan = () => {
       checkUser(node, call, (_, user) => control.checkAdmin(user))
       const { changes, isComplete } = planAccessChange(catalog, request, tokenKey)

@@ -104,7 +104,7 @@ async function read(node: EtcdNode, request: Uint8Array, responses: ResponseStre
   await requireRoot(node, responses.call)
   const topics = topicsOf(node)
   const checkRoot = rootCheck(node, responses.call)
-  for (let next = offset; !responses.isClosed; ) {
+  for (let next = offset; !responses.isClosed;) {
     const part = await topics.read(partition, { offset: next, end, bytesMax: messageBytes })
     // Without its last message, the client knows that the topic was deleted.
     if (part === undefined) return

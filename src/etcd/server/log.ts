@@ -89,7 +89,7 @@ async function readEntries(
   const entries: LogEntry[] = []
   let responseBytes = 0
   let readBytes = 0
-  for (let next = first; next < end && readBytes < readBytesMax && !call.isCancelled; ) {
+  for (let next = first; next < end && readBytes < readBytesMax && !call.isCancelled;) {
     let step: readonly LoggedEntry[]
     try {
       step = await readLog(next, end, stepBytes)

@@ -49,7 +49,7 @@ export async function openTopicBackup(
   const file = await disk.open(path, { create: false })
   try {
     const size = await file.size()
-    for (let position = 0; position < size; ) {
+    for (let position = 0; position < size;) {
       const part = new Uint8Array(Math.min(readBytes, size - position))
       const count = await file.read(position, part)
       if (count === 0) break

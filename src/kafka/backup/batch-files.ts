@@ -151,7 +151,7 @@ export async function* readParts(
   try {
     if ((await file.size()) !== bytes)
       throw new QuorateError('data-damaged', `${path} has ${await file.size()} bytes instead of ${bytes}`)
-    for (let position = 0; position < bytes; ) {
+    for (let position = 0; position < bytes;) {
       const part = new Uint8Array(Math.min(readBytes, bytes - position))
       const count = await file.read(position, part)
       if (count === 0) throw new QuorateError('data-damaged', `${path} became shorter while it was read`)

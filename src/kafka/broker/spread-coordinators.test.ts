@@ -257,7 +257,7 @@ async function restoredCounts(cluster: SpreadCluster, workers: readonly Counting
       }
     },
     async *read(name: string, first: number, end: number) {
-      for (let offset = first; offset < end; ) {
+      for (let offset = first; offset < end;) {
         const { batches, start, next } = present(
           await backups.read(name, { offset, end, bytesMax: 4_000 }),
           'a part',

@@ -265,7 +265,7 @@ async function logIn(
   )
   const next = login.begin()
   let lifeMs = 0
-  for (let message = await next(emptyBytes); message !== undefined; ) {
+  for (let message = await next(emptyBytes); message !== undefined;) {
     const response = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
     check(response.errorCode, 'login', response.errorMessage)
     lifeMs = response.sessionLifetimeMs

@@ -94,7 +94,7 @@ export class GroupMember {
   async join(): Promise<Generation> {
     this.#stopHeartbeats?.()
     const { time } = this.#client
-    for (const deadlineMs = time.monotonicMs() + this.#rebalanceMs; ; ) {
+    for (const deadlineMs = time.monotonicMs() + this.#rebalanceMs; ;) {
       try {
         return await this.#client.atCoordinator(this.#group, (broker) => this.#joinAt(broker))
       } catch (error) {

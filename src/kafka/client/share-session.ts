@@ -229,7 +229,7 @@ export class ShareSession {
       try {
         const received = new ReceivedBatch({ topic, partition, offset: first }, batch, plain)
         await received.skipEarlier(this.#client.time)
-        for (let offset = -1; offset < last && headerCount < responseHeadersMax; ) {
+        for (let offset = -1; offset < last && headerCount < responseHeadersMax;) {
           const record = received.next()
           if (record === undefined) break
           offset = record.offset

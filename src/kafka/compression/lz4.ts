@@ -109,7 +109,7 @@ function* expandBlocks(
   const { firstBlock, blockBytesMax, checksumBytes } = frame
   let size = 0
   let pauseAt = sliceBytes
-  for (let at = firstBlock; size <= bytesMax; ) {
+  for (let at = firstBlock; size <= bytesMax;) {
     const head = numberAt(bytes, at, 4)
     if (head === 0) break
     const end = at + 4 + (head % plainBlock)
@@ -135,7 +135,7 @@ function* expandBlocks(
 /** Returns the size of the block in the output, where it begins at `first`. */
 function expandBlock(frame: Frame, block: Uint8Array, output: Uint8Array | undefined, first: number): number {
   let size = 0
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     const token = block[at++] as number
     let literals = token >> 4
     for (let more = literals === continuedLength ? 255 : 0; more === 255; literals += more)

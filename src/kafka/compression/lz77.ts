@@ -36,7 +36,7 @@ export function findCopies(
     ((input[at + 2] as number) << 16) |
     ((input[at + 3] as number) << 24)
   let first = 0
-  for (let at = 0; at <= input.length - tail.copyStart; ) {
+  for (let at = 0; at <= input.length - tail.copyStart;) {
     const word = wordAt(at)
     const hash = Math.imul(word, 0x9e3779b1) >>> (32 - hashBits)
     const place = places[hash] as number

@@ -95,7 +95,7 @@ function* blocksOf(bytes: Uint8Array): Generator<Block, void, void> {
     return
   }
   if (bytes.length < javaHeaderBytes) throw malformed('they are cut short')
-  for (const blocks = new ByteReader(bytes, javaHeaderBytes); blocks.remaining > 0; ) {
+  for (const blocks = new ByteReader(bytes, javaHeaderBytes); blocks.remaining > 0;) {
     const size = ((blocks.u8() << 24) | (blocks.u8() << 16) | (blocks.u8() << 8) | blocks.u8()) >>> 0
     yield openBlock(blocks.raw(size))
   }

@@ -71,7 +71,7 @@ export async function oldestPendingMs(queue: Queue, client: KafkaClient): Promis
     for (const { start, end, ...place } of await extentsOf(client, name)) {
       const done = shared.find(({ topic, partition }) => topic === name && partition === place.partition)
       // A page may have nothing but the markers of transactions.
-      for (let offset = Math.max(done?.start ?? 0, start); offset < end; ) {
+      for (let offset = Math.max(done?.start ?? 0, start); offset < end;) {
         const page = await queue.read(client, { ...place, offset }, 1).catch((error: unknown) => {
           if (!isQuorateError(error, 'offset-out-of-range')) throw error
         })

@@ -99,7 +99,7 @@ export class DeadLetters {
     for (const range of await this.ranges()) {
       const { partition, start: first, end } = range
       const place = { topic: this.#topic, partition }
-      for (let start = first; start < end; ) {
+      for (let start = first; start < end;) {
         const page = await this.page({ ...range, start }).catch(async (error: unknown) => {
           if (!isQuorateError(error, 'offset-out-of-range')) throw error
           const [startNow = 0] = await findOffsets(this.#client, [place], offsetAt.start)

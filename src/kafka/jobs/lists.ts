@@ -63,7 +63,7 @@ export async function listJobs(
     const { rank, topic, partition, spans } = source
     const order = rank - firstRank || partition - firstPartition
     if (order < 0) continue
-    for (let offset = nextIn(spans, order === 0 ? firstOffset : 0); offset !== undefined; ) {
+    for (let offset = nextIn(spans, order === 0 ? firstOffset : 0); offset !== undefined;) {
       if (jobs.length >= limit || readsLeft-- <= 0 || costBytes >= pageCostBytesMax)
         return { jobs, next: [rank, partition, offset].join('.') }
       const page = await queue

@@ -59,7 +59,7 @@ export function* addKeys(
   records: Uint8Array,
 ): Generator<void, boolean, void> {
   let count = 0
-  for (const cursor = new RecordCursor(header, records); cursor.next(); ) {
+  for (const cursor = new RecordCursor(header, records); cursor.next();) {
     const { keyStart, keyBytes, offset } = cursor
     if (keyBytes >= 0 && !newest.put(records, keyStart, keyBytes, offset)) return false
     if (++count % recordsPerSlice === 0) yield
@@ -87,7 +87,7 @@ export function* selectRecords(
   let count = 0
   let recordCount = 0
   let tombstones = 0
-  for (const cursor = new RecordCursor(header, records); cursor.next(); ) {
+  for (const cursor = new RecordCursor(header, records); cursor.next();) {
     if (++count % recordsPerSlice === 0) yield
     const { start, end, offset, keyStart, keyBytes, valueBytes } = cursor
     const isTombstone = valueBytes < 0

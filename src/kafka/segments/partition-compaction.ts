@@ -87,7 +87,7 @@ export class PartitionCompaction {
     let end = cleanEnd
     for (const planned of segments) {
       if (planned.segment.endOffset <= cleanEnd) continue
-      for (let position = 0; position < planned.bytes; ) {
+      for (let position = 0; position < planned.bytes;) {
         const part = await this.#read(planned, position)
         for (const batch of part.batches) {
           const header = readBatchHeader(batch)
@@ -131,7 +131,7 @@ export class PartitionCompaction {
     await files.rewrite(this.#partition, segment, planned, async (writer) => {
       let tombstones = 0
       let hasKeys = false
-      for (let position = 0; position < planned.bytes; ) {
+      for (let position = 0; position < planned.bytes;) {
         const part = await this.#read(planned, position)
         for (const batch of part.batches) {
           const header = readBatchHeader(batch)

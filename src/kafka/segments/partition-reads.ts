@@ -63,7 +63,7 @@ export class PartitionReads {
     }
     this.#running.add(read)
     try {
-      for (let repairs = 0; ; ) {
+      for (let repairs = 0; ;) {
         read.hasMovedSegments = false
         try {
           return await this.#options.gate.run(() => action(read))

@@ -357,7 +357,7 @@ class PartitionFetch {
     const endPosition = size - compactionBytes
     let checksum = 0
     try {
-      for (let position = 0; position < size; ) {
+      for (let position = 0; position < size;) {
         // The end comes in a part of its own.
         const bytes = (position < endPosition ? endPosition : size) - position
         const response = await this.#ask(segment, { file: number, position, bytes })

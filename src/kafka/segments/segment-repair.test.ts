@@ -53,7 +53,7 @@ test('readers do not notice a damaged byte, wherever it is: the batch comes from
   for (const at of protectedBytes) {
     const member = await createMember(writer, [unreachable, healthy.copy])
     member.disk.rot(path, { first: at, end: at + 1 })
-    for (let offset = 0; offset < 5; ) {
+    for (let offset = 0; offset < 5;) {
       const batches = await member.files.read('a-0', writer.segments, offset, 1)
       assert.equal(batches.length, 1)
       offset = offsetsOf(batches)[0] === 0 ? 3 : offset + 1

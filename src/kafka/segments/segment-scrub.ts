@@ -33,7 +33,7 @@ function checkOf(
   return async (pace) => {
     let isRepaired = false
     try {
-      for (let offset = baseOffset; offset < endOffset; ) {
+      for (let offset = baseOffset; offset < endOffset;) {
         const damagedBefore = files.damagedSegments
         const batches = await files.read(partition, segments(partition), offset, readBytes)
         isRepaired ||= files.damagedSegments > damagedBefore

@@ -23,7 +23,7 @@ export class Deliveries {
   /** The base offsets of the deliveries after the name `after`, up to `last`. Undefined if this replica lacks one of them. */
   offsetsAfter(after: string, last: string): ReadonlyMap<PartitionName, readonly number[]> | undefined {
     const offsets = new Map<PartitionName, number[]>()
-    for (let name = last; name > after; ) {
+    for (let name = last; name > after;) {
       const delivered = this.#results.get(name)
       if (delivered === undefined) return undefined
       for (const [partition, { baseOffset = -1 } = {}] of delivered.results) {

@@ -54,8 +54,7 @@ export type SequenceCheck =
 
 /** An earlier attempt to send a batch is stored at `baseOffset`, or may be stored before the offset `end`. */
 export type BatchTrace =
-  | Extract<SequenceCheck, { kind: 'duplicate' }>
-  | { readonly kind: 'forgotten'; readonly end: number }
+  Extract<SequenceCheck, { kind: 'duplicate' }> | { readonly kind: 'forgotten'; readonly end: number }
 
 const next: SequenceCheck = { kind: 'next' }
 const outOfOrder: SequenceCheck = { kind: 'refused', errorCode: errorCodes.outOfOrderSequenceNumber }

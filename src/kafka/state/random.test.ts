@@ -310,7 +310,7 @@ class Model {
 
 function split(bytes: Uint8Array): Uint8Array[] {
   const batches: Uint8Array[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = 12 + new DataView(bytes.buffer, bytes.byteOffset + at).getInt32(8)
     batches.push(bytes.subarray(at, at + size))
     at += size

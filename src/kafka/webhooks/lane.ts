@@ -159,7 +159,7 @@ export class Lane {
   #begin(): void {
     const busy = new Set([...this.#pending.values()].map(({ key }) => key))
     busy.delete(undefined)
-    for (let i = 0; i < this.#queue.length && !this.#isStopped; ) {
+    for (let i = 0; i < this.#queue.length && !this.#isStopped;) {
       if (this.#pending.size >= this.#parts.webhook.requests) return
       const { record, key } = this.#queue[i] as Queued
       if (busy.has(key)) {

@@ -23,7 +23,7 @@ test('a large response is spread over turns, even if the socket accepts it at on
           stream.send(new Uint8Array(messageBytes))
           const watch = async (): Promise<number> => {
             let partBytesMax = 0
-            for (let before = stream.bufferedBytes; before > 0; ) {
+            for (let before = stream.bufferedBytes; before > 0;) {
               await nextTurn()
               partBytesMax = Math.max(partBytesMax, before - stream.bufferedBytes)
               before = stream.bufferedBytes

@@ -30,7 +30,7 @@ async function collect(
   let text = ''
   let scanCount = 0
   for await (const { updates, summary } of collectRedisData(asked, time, () => ++scanCount)) {
-    for (const reader = new ByteReader(updates); reader.remaining > 0; )
+    for (const reader = new ByteReader(updates); reader.remaining > 0;)
       restored.data.merge(readUpdate(reader))
     text = summary
   }

@@ -37,10 +37,10 @@ class Backup {
 
   /** Returns the absent members. */
   async round(): Promise<readonly string[]> {
-    for (const pieces = this.#follower.read(false); ; ) {
+    for (const pieces = this.#follower.read(false); ;) {
       const { done, value } = await pieces.next()
       if (done) return value
-      for (const reader = new ByteReader(value); reader.remaining > 0; )
+      for (const reader = new ByteReader(value); reader.remaining > 0;)
         this.restored.data.merge(readUpdate(reader))
     }
   }

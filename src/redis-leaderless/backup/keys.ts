@@ -23,7 +23,7 @@ export async function* wholeSlotsOf(
   let current: number | undefined
   for await (const piece of pieces) {
     const slots: number[] = []
-    for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
+    for (const reader = new ByteReader(piece); reader.remaining > 0;) {
       const update = readUpdate(reader)
       const slot = slotOf(update.key)
       if (passed.has(slot)) continue

@@ -26,7 +26,7 @@ class Recorded implements RecordedStore {
   keysByPiece(): string[][] {
     const { updates, isLast } = this.recording.next()
     const keys: string[] = []
-    for (const reader = new ByteReader(updates); reader.remaining > 0; ) keys.push(readUpdate(reader).key)
+    for (const reader = new ByteReader(updates); reader.remaining > 0;) keys.push(readUpdate(reader).key)
     return isLast ? [keys] : [keys, ...this.keysByPiece()]
   }
 }

@@ -24,7 +24,7 @@ function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, vo
 /** Only a single node can write these types. Decodes the whole piece. Error: `frame-malformed`. */
 export function hasListOrStream(piece: Uint8Array): boolean {
   let isFound = false
-  for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
+  for (const reader = new ByteReader(piece); reader.remaining > 0;) {
     const { part, register } = readUpdate(reader)
     isFound ||= (part === 'list' || part === 'stream') && hasValue(register)
   }

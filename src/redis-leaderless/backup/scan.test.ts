@@ -29,7 +29,7 @@ class Scanned {
   /** Returns whether it was the last piece. */
   take(scan: Scan): boolean {
     const { updates, isLast } = scan.next()
-    for (const reader = new ByteReader(updates); reader.remaining > 0; )
+    for (const reader = new ByteReader(updates); reader.remaining > 0;)
       this.restored.data.merge(readUpdate(reader))
     return isLast
   }
@@ -66,7 +66,7 @@ test('one step reads a small part of a large key', () => {
   const scanned = new Scanned()
   scanned.run('SADD', 'large', ...Array.from({ length: 5_000 }, (_, at) => `${at}`))
   const scan = scanned.open()
-  for (let [before, isLast] = [0, false]; !isLast; ) {
+  for (let [before, isLast] = [0, false]; !isLast;) {
     isLast = scanned.take(scan)
     const count = Number(scanned.restored.reply('SCARD', 'large'))
     assert(count - before <= 1_000)

@@ -135,7 +135,7 @@ export class Bootstrap {
   async #copyFrom(member: NodeId, epoch: number): Promise<void> {
     if (this.#responded.has(member)) return
     const { local, members, time } = this.#options
-    for (let slot = 0; slot < slotCount; ) {
+    for (let slot = 0; slot < slotCount;) {
       if (this.#isStopped) return
       const request = { kind: 'copy', slot, from: members.self } as const
       const rpc = encodeRpc({ request, keys: [], epoch, wallMs: time.wallMs() })

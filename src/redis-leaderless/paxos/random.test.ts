@@ -199,7 +199,7 @@ test('each change happens once and sees all earlier ones, whatever is lost, repe
     const world = new World(random, random.pick([3, 5]))
     const lossRate = random.pick([0, 0.05, 0.3])
     try {
-      for (let left = 12; left > 0; ) {
+      for (let left = 12; left > 0;) {
         if (random.chance(0.02)) world.beginRead()
         const open = world.changes.filter(({ result }) => result === 'beaten')
         if (open.length > 0 && random.chance(0.1)) world.attempt(random.pick(open))

@@ -113,7 +113,7 @@ for (const kept of ['all', 2] as const) {
       await scheduler.complete(cluster.add())
       const client = await cluster.connect(old)
       const writing = (async () => {
-        for (let reply = ''; reply !== '-LOST'; ) {
+        for (let reply = ''; reply !== '-LOST';) {
           reply = lineOf(await client.call('SADD', 'set', `${count}`))
           if (/^:/.test(reply)) count++
         }

@@ -81,7 +81,7 @@ export class Forwarder {
     const { store, liveness, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
     const isWrite = forwarded.kind === 'run' && forwarded.requests.some(mayWrite)
-    for (let isUnmet = true; isUnmet; ) {
+    for (let isUnmet = true; isUnmet;) {
       if (this.#responder.serves(slot) && !this.runsHere(slot)) await this.#catchUp(this.self, slot)
       if (this.#responder.serves(slot)) return this.#runHere(forwarded)
       isUnmet = false

@@ -544,7 +544,7 @@ export class LocalStore implements LocalReplica {
     this.#isWriting = true
     // The rest of this request belongs into the entry.
     await this.#time.yieldTurn()
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       await this.#gather()
       while (this.isHeld) {
         // Tombstones take more memory than the keys that a long FLUSHALL deletes.

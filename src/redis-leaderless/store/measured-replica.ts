@@ -56,7 +56,7 @@ export class MeasuredReplica implements MeasuredData {
   *sample(among: Among, count: number): Steps<readonly Candidate[]> {
     const hand = this.#hands[among]
     const found: Candidate[] = []
-    for (let slotsLeft = slotCount + 1; found.length < count && slotsLeft > 0; ) {
+    for (let slotsLeft = slotCount + 1; found.length < count && slotsLeft > 0;) {
       const key = hand.keys.pop()
       if (key !== undefined) {
         const candidate = this.describe(0, key)

@@ -76,7 +76,7 @@ test('a program that fills the disk during commits delays them but never breaks 
   const store = await openLmdbStore(join(disk, 'store'))
   const other = await startFiller(join(disk, 'ballast'))
   try {
-    for (let committed = 0; committed < 200; ) {
+    for (let committed = 0; committed < 200;) {
       const key = Uint8Array.of(1, committed)
       try {
         await store.commit([

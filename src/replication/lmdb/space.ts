@@ -99,7 +99,7 @@ export async function reserveSpace(path: string, end: number, neededBytes: numbe
   if (missing === 0) return
   const file = await open(path, 'r+')
   try {
-    for (let at = size; at < size + missing; ) {
+    for (let at = size; at < size + missing;) {
       const { bytesWritten } = await file.writev(zerosOf(Math.min(writeBytesMax, size + missing - at)), at)
       at += bytesWritten
     }

@@ -82,7 +82,7 @@ class Overlay implements Store {
     try {
       layers.push(cursorOfPairs(below))
       const direction = range.reverse === true ? -1 : 1
-      for (let left = range.limit ?? Infinity; left > 0; ) {
+      for (let left = range.limit ?? Infinity; left > 0;) {
         const entry = takeFirst(layers, direction)
         if (entry === undefined) return
         if (entry.value === undefined) continue

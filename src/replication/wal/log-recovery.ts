@@ -291,7 +291,7 @@ export async function inspectTail(
   let nextValid: number | undefined
   let lostEnd = Math.max(end, places.batchEnd, dirtyEnd)
   let readableBytes = 0
-  for (let at = 0; at + recordHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + recordHeaderBytes <= bytes.length;) {
     if (!header.decode(bytes, view, at, recordSeed(segment.checksum, end + at))) {
       at++
       continue

@@ -96,7 +96,7 @@ async function copyEntries(
   const hardState = { ...saved.hardState, commit: 0 }
   const files = { segments, openReader: ({ path }: { path: string }) => disk.open(path, { create: false }) }
   if (kept.base.index > 0) await log.reset(group, kept.base, hardState)
-  for (let last = kept.base; last.index < kept.end.index; ) {
+  for (let last = kept.base; last.index < kept.end.index;) {
     const range = { first: last.index + 1, end: kept.end.index + 1, bytesMax: copyBytes }
     const { entries } = await readEntries(files, kept, range)
     // A truncation in a gap can leave old entries behind a new base.

@@ -148,7 +148,7 @@ class EntryCollector {
 
   async #readRecords(reader: SegmentReader, span: Span, first: number): Promise<boolean> {
     const { extent, segment, limit } = span
-    for (let next = extent.firstIndex; next < span.end; ) {
+    for (let next = extent.firstIndex; next < span.end;) {
       const isValid = await reader.next()
       const { header } = reader
       if (isValid && (header.group !== this.#group || !isEntryKind(header.kind))) continue

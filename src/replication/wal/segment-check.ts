@@ -19,7 +19,7 @@ export async function checkSegment(
     const file = await log.openReader(segment)
     try {
       const reader = new SegmentReader(file, { checksum, first, limit, chunkBytes })
-      for (let paced = first; reader.position < limit && isKept(); ) {
+      for (let paced = first; reader.position < limit && isKept();) {
         if (!(await reader.next()))
           throw damaged(path, { first: reader.position, end: limit }, 'a record is damaged')
         if (reader.position - paced < chunkBytes && reader.position < limit) continue

@@ -448,7 +448,7 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   async #zero(first: number, end: number): Promise<void> {
-    for (let position = first; position < end; ) {
+    for (let position = first; position < end;) {
       const parts: Uint8Array[] = []
       const chunkEnd = Math.min(end, position + chunkBytes)
       for (let at = position; at < chunkEnd; at += zeros.length) {

@@ -132,7 +132,7 @@ async function copy({ target, onCopied }: Registries, wanted: Snapshot, held: Sn
 /** Ids are in this order too, unless the source was itself filled by an import. */
 function* referencesFirst(versions: readonly HeldVersion[]): Generator<HeldVersion, void, void> {
   const waiting = new Map(versions.map((each) => [placeOf(each), each]))
-  for (let before = Infinity; waiting.size < before; ) {
+  for (let before = Infinity; waiting.size < before;) {
     before = waiting.size
     for (const [place, each] of waiting) {
       if (each.references.some((reference) => waiting.has(placeOf(reference)))) continue

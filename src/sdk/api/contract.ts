@@ -143,10 +143,7 @@ export interface TransactionInput {
 }
 
 export type OperationInput =
-  | RangeInput
-  | PutInput
-  | DeleteInput
-  | (TransactionInput & { readonly kind: 'transaction' })
+  RangeInput | PutInput | DeleteInput | (TransactionInput & { readonly kind: 'transaction' })
 
 /** A transaction that also appends records to topics if all conditions hold. Either all of it happens or nothing. */
 export interface RecordTransactionInput extends TransactionInput {

@@ -54,14 +54,14 @@ async function drainLevels(
 ): Promise<number> {
   const { queue } = store
   let count = 0
-  for (let below = Number.POSITIVE_INFINITY; ; ) {
+  for (let below = Number.POSITIVE_INFINITY; ;) {
     const level = (await extentsOf(client, queue.topics.delayed)).findLast(
       ({ partition }) => partition < below,
     )
     if (level === undefined) return count
     const { topic, topicId, partition, end } = level
     try {
-      for (let offset = level.start; offset < end; ) {
+      for (let offset = level.start; offset < end;) {
         if (signal?.aborted === true) return count
         const page = await queue.read(client, { topic, partition, offset })
         count += await forget(store, page.records)
@@ -84,7 +84,7 @@ async function drainTopic(
 ): Promise<number> {
   const ends = new Map((await extentsOf(client, topic)).map(({ partition, end }) => [partition, end]))
   let count = 0
-  for (let hasOld = ends.size > 0; hasOld && signal?.aborted !== true; ) {
+  for (let hasOld = ends.size > 0; hasOld && signal?.aborted !== true;) {
     const records = await client.retry(() => take(member))
     count += await (delayed ? forget : forgetDue)(store, records)
     if ((await Promise.all(records.map((record) => record.acknowledge('accept')))).includes(false))

@@ -89,7 +89,7 @@ async function run(seed: number): Promise<void> {
   }
   const adds: Promise<unknown>[] = []
   const endMs = scheduler.now + chaosMs
-  for (let number = 0; scheduler.now < endMs; ) {
+  for (let number = 0; scheduler.now < endMs;) {
     const at = random.between(0, workers.length - 1)
     const node = random.pick(cluster.nodes)
     const { program, started } = workers[at] ?? assert.fail('there is a worker')

@@ -72,7 +72,7 @@ export class Seat {
       let running = runningCount()
       const key = await keys.takeSeat(lease.id, { concurrency, running })
       failures.succeeded()
-      for (let wasSeen = false; !lease.signal.aborted; ) {
+      for (let wasSeen = false; !lease.signal.aborted;) {
         const { concurrencyLimit, seats } = this.#control
         const isSeen = seats.some((seat) => seat.key === key)
         if (concurrencyLimit === undefined) return

@@ -34,7 +34,7 @@ export async function* watchStatus(
   signal?.addEventListener('abort', onAbort)
   try {
     look()
-    for (let shown: StoredStatus | undefined; shown === undefined || !isLast(shown); ) {
+    for (let shown: StoredStatus | undefined; shown === undefined || !isLast(shown);) {
       if (signal?.aborted === true)
         throw new QuorateError('cancelled', 'the call was aborted by its signal', { cause: signal.reason })
       if (newest === undefined) {

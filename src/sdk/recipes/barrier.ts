@@ -54,7 +54,7 @@ export async function barrier(
       return
     }
     wait.endAfter(waitMs, 'not all had come')
-    for (let { revision } = result; ; ) {
+    for (let { revision } = result; ;) {
       await untilChanged(environment, { key: open, prefix: true, fromRevision: revision + 1, signal })
       const found = await persist(environment, signal, () =>
         store.transaction({ success: [{ kind: 'range', key: open }] }, { signal }),

@@ -164,7 +164,7 @@ async function waitForTurn(
   }
   const isInTheWay = (pair: KeyValue): boolean =>
     isContender(own.prefix, pair) && !(isShared && utf8Decode(pair.value) === sharedValue)
-  for (let limit = 1; ; ) {
+  for (let limit = 1; ;) {
     const result = await persist(environment, signal, () =>
       environment.store.transaction(
         { compare: [isInLine(own)], success: [{ ...earlier, limit }] },

@@ -155,7 +155,7 @@ class Following<Value> extends Map<string, Value> implements LiveMap<Value> {
     const range = prefix ? {} : { rangeEnd: nextKey(key) }
     const pairs: KeyValue[] = []
     let revision = 0
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const after = pairs.at(-1)?.key
       try {
         const page = await this.#environment.store.list(key, { ...range, limit: pageLength, revision, after })

@@ -25,7 +25,7 @@ class Pair {
   }
 
   pass(ms: number): void {
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       for (const body of this.#arrivals.get(++this.#nowMs) ?? []) {
         if (body.kind !== 'status') this.#send(this.receiver.receive(body))
         else for (const message of this.sender.onStatus(body, this.#nowMs)) this.#send(message)

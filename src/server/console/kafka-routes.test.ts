@@ -55,7 +55,7 @@ test('topics, groups and records are read from a cluster in which no node has al
   /** The numbers of the records of all steps. */
   const scan = async (query: string, from = '') => {
     const result = { numbers: [] as number[], scanned: 0 }
-    for (let next = from; ; ) {
+    for (let next = from; ;) {
       const step = await ask<ScanReport>('scan', `topic=orders&limit=70&${query}&next=${next}`)
       result.numbers.push(...step.records.map(({ timestamp }) => timestamp - firstMs))
       result.scanned += step.scanned.records

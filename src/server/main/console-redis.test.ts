@@ -34,7 +34,7 @@ function consoleAt(cluster: WiredCluster, node: StoryNode, token?: string) {
   ): Promise<string[]> => {
     const counts = new Map<string, number>()
     const keys: string[] = []
-    for (let cursor: string | undefined = '0'; cursor !== undefined; ) {
+    for (let cursor: string | undefined = '0'; cursor !== undefined;) {
       const level: RedisLevel = await get('keys', { database, prefix: encode(prefix), cursor, ...more })
       for (const { name, count } of level.folders) counts.set(name, (counts.get(name) ?? 0) + count)
       keys.push(...level.keys.map(({ key, type }) => `${decode(key)} ${type}`))
@@ -45,7 +45,7 @@ function consoleAt(cluster: WiredCluster, node: StoryNode, token?: string) {
   /** All pages of a value, a row in each line. */
   const rows = async (database: string, key: string): Promise<string[]> => {
     const lines: string[] = []
-    for (let cursor: string | undefined = '0'; cursor !== undefined; ) {
+    for (let cursor: string | undefined = '0'; cursor !== undefined;) {
       const page: RedisValue = await get('value', { database, key: encode(key), cursor })
       assert.ok(page.rows.length <= 128)
       lines.push(...page.rows.map((row) => row.map(({ value }) => decode(value)).join(' ')))
@@ -55,7 +55,7 @@ function consoleAt(cluster: WiredCluster, node: StoryNode, token?: string) {
   }
   const search = async (text: string): Promise<string[]> => {
     const found: string[] = []
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const { keys, next, gap }: RedisMatches = await get('search', { text, from })
       found.push(...keys.map(({ database, key }) => `${database} ${decode(key)}`), ...(gap ? ['gap'] : []))
       from = next

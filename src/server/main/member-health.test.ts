@@ -108,7 +108,7 @@ async function start(t: TestContext, size: number, quotaBytes = 0): Promise<Memb
 }
 
 async function eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
-  for (const endMs = time.monotonicMs() + deadlineMs; !(await condition()); ) {
+  for (const endMs = time.monotonicMs() + deadlineMs; !(await condition());) {
     if (time.monotonicMs() > endMs) throw new Error(`timed out: ${what}`)
     await sleep(time, 20)
   }

@@ -57,7 +57,7 @@ async function* recordsOf(
   first: number,
   end: number,
 ): ReturnType<ClusterSource['read']> {
-  for (let offset = first; offset < end; ) {
+  for (let offset = first; offset < end;) {
     const part = await broker.backups.read(partition, { offset, end, bytesMax: partBytes })
     if (part === undefined) return
     offset = part.next

@@ -24,7 +24,7 @@ test('every codec reads what it has written, and makes repetitive records smalle
   const random = new SeededRandom(7)
   const inputs: Uint8Array[] = [0, 1, 11, 12, 13, 70, 5_000, 300_000].map((size) => {
     const bytes = new Uint8Array(size)
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const distance = random.between(1, 70_000)
       // Half of it repeats earlier bytes, from near and far.
       if (at > distance && random.chance(0.5)) {

@@ -168,7 +168,7 @@ export class Converter {
       this.#note('copy')
       let steps: Steps<void> | undefined
       // A large key takes several changes. No client sees the database before the flip.
-      for (let isDone = whole.slots.length === 0; !isDone; ) {
+      for (let isDone = whole.slots.length === 0; !isDone;) {
         const shortage = budget?.shortage('redis')
         if (shortage !== undefined)
           throw new QuorateError(

@@ -56,7 +56,7 @@ export class JsonPieces implements Iterable<string> {
 }
 
 function* piecesOf({ bytes, format }: LongValue): Generator<string, void, void> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     let end = start + pieceBytes
     while (format !== 'base64' && continuesCharacter(bytes[end])) end++
     yield convert(bytes.subarray(start, end), format)

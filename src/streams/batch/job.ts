@@ -130,7 +130,7 @@ class Participant {
     const { link, warn = link.warn, job } = this.#settings
     this.#takePart()
     try {
-      for (let workedMs = link.time.monotonicMs(); !hasEnded(this.#run); ) {
+      for (let workedMs = link.time.monotonicMs(); !hasEnded(this.#run);) {
         signal.throwIfAborted()
         try {
           await this.#round()

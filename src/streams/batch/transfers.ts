@@ -25,7 +25,7 @@ export async function* keysAsRecords(
 ): AsyncGenerator<Part> {
   const delivery = deliveryTo(topic)
   let after: Uint8Array | undefined
-  for (let limit: number = pageKeys.first; ; ) {
+  for (let limit: number = pageKeys.first; ;) {
     const page = await store.list(prefix, { revision, after, limit, timeoutMs: pageMsMax })
     if (page.length > 0) yield page.map(({ key, value }) => ({ delivery, record: { key, value, timestamp } }))
     if (!page.more) return

@@ -109,7 +109,7 @@ export class Committer {
   /** Ends after `finish` or `abandon`, with no transaction under way. Errors: those of the producer and of the stores. */
   async run(): Promise<void> {
     const { link, commitIntervalMs = commitIntervalMsDefault } = this.#settings
-    for (let dueMs = link.time.monotonicMs() + commitIntervalMs; this.#end === undefined; ) {
+    for (let dueMs = link.time.monotonicMs() + commitIntervalMs; this.#end === undefined;) {
       const isUrgent = this.#flushes.length > 0 || (this.isFull && this.#tenure !== undefined)
       await this.#rest(isUrgent ? 0 : dueMs - link.time.monotonicMs())
       dueMs = link.time.monotonicMs() + commitIntervalMs

@@ -164,7 +164,7 @@ async function runChaos(seed: number): Promise<void> {
   }
 
   const growthTimes = [0.1, 0.5].map((share) => scheduler.now + share * chaosMs)
-  for (const endMs = scheduler.now + chaosMs; scheduler.now < endMs; ) {
+  for (const endMs = scheduler.now + chaosMs; scheduler.now < endMs;) {
     const at = random.between(0, hosts.length)
     const { machine, worker, directory } = hosts[at] ?? assert.fail('there is a worker')
     const node = random.pick(cluster.nodes)
@@ -185,7 +185,7 @@ async function runChaos(seed: number): Promise<void> {
     if (fault === 'node-pause') node.machine.pause()
     if (fault === 'isolate') network.partition([node.name], others, 'both')
     const healMs = scheduler.now + random.pick([300, 2_000, 9_000])
-    for (const untilMs = healMs + random.pick([0, 1_000, 5_000]); scheduler.now < untilMs; ) {
+    for (const untilMs = healMs + random.pick([0, 1_000, 5_000]); scheduler.now < untilMs;) {
       await cluster.pass(random.between(0, 200))
       shop.order()
       query(random.pick(customers)).catch(expected)

@@ -39,7 +39,7 @@ test('a task stays where it runs, or else goes to where its state is', () => {
 
 test('a new worker takes only its share, and a second rebalance moves nothing', () => {
   const stages = ['a', 'b', 'c'].map((stage) => Array.from({ length: 12 }, (_, i) => stage + i).join(' '))
-  for (let workers = assign(stages, ''); workers.length < 9; ) {
+  for (let workers = assign(stages, ''); workers.length < 9;) {
     const next = assign(stages, ...workers, '')
     const gained = workers.flatMap((before, i) =>
       words(next[i]).filter((task) => !words(before).includes(task)),

@@ -45,7 +45,7 @@ export class Uncommitted implements Store {
     if (changes.entry === undefined) return this.#below().range(first, end, countMax)
     const found: StoreEntry[] = []
     const entries = entriesOf(this.#below(), first, end, countMax)
-    for (let stored = entries.next().value; found.length < countMax; ) {
+    for (let stored = entries.next().value; found.length < countMax;) {
       const change: StateChange | undefined = changes.entry
       const order =
         change === undefined ? 1 : stored === undefined ? -1 : compareBytes(change.key, stored.key)

@@ -157,7 +157,7 @@ export class ProgramWorker {
   }
 
   async #work(): Promise<void> {
-    for (let failures = 0; !this.#isEnding; ) {
+    for (let failures = 0; !this.#isEnding;) {
       const beganMs = this.#time.monotonicMs()
       try {
         if (this.#outgrown === this.#parts.layout) await this.#unlessEnding(this.#grow())
@@ -288,7 +288,7 @@ export class ProgramWorker {
     const { plan, purgeIntervalMs = purgeIntervalMsDefault } = settings
     const isShuffle = ({ topic }: Position): boolean =>
       plan.stages.some((stage) => stage.kind === 'shuffle' && stage.topic === topic)
-    for (let processed: readonly Deletion[] = []; !this.#isEnding; ) {
+    for (let processed: readonly Deletion[] = []; !this.#isEnding;) {
       try {
         await deleteRecords(client, processed)
         const { layout } = this.#parts

@@ -48,7 +48,7 @@ export class WallClock implements TestClock {
   }
 
   async #advance({ ms, stepMs, timeoutMs }: Advance): Promise<void> {
-    for (let [jumpMs, advancedMs] = [0, 0]; ; ) {
+    for (let [jumpMs, advancedMs] = [0, 0]; ;) {
       advancedMs += jumpMs
       const nextMs = await this.#jump(jumpMs, { timeoutMs, advancedMs })
       if (advancedMs === ms) return

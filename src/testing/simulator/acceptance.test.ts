@@ -233,7 +233,7 @@ test('SUQ-1, RB-2: 1,000 concurrent increments by ten clients lose no update, an
   let conflicts = 0
   const client = async (number: number): Promise<void> => {
     const node = present(story.cluster.nodes[number % 3], 'there are three')
-    for (let done = 0; done < 100; ) {
+    for (let done = 0; done < 100;) {
       const [pair] = pairsOf(await story.begin(node, keyValue(rangeOf('counter'))))
       const compare = { key: 'counter', end: '', target: 'mod', result: 'equal' } as const
       const result = await story.begin(

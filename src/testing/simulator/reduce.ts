@@ -16,7 +16,7 @@ export async function reduceRun(
   let smallest = failing
   let events = 0
   const refused = new Set<string>()
-  for (let hasShrunk = true; hasShrunk; ) {
+  for (let hasShrunk = true; hasShrunk;) {
     hasShrunk = false
     for (const options of smallerOptions(smallest.options)) {
       const text = JSON.stringify(options)

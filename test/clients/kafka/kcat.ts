@@ -53,7 +53,7 @@ export async function produceWithKcat(
   records: readonly TestRecord[],
   options: readonly string[] = [],
 ): Promise<void> {
-  for (let start = 0; start < records.length; ) {
+  for (let start = 0; start < records.length;) {
     const { headers = [] } = records[start] ?? {}
     let end = start + 1
     while (end < records.length && sameHeaders(records[end]?.headers ?? [], headers)) end++

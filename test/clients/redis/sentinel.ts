@@ -117,7 +117,7 @@ for (const library of libraries) {
     }
     await progressAt(0)
     // The master first, and then each next one that has not been killed yet.
-    for (let left = [0, 1, 2]; left.length > 0; ) {
+    for (let left = [0, 1, 2]; left.length > 0;) {
       const master = await findMaster()
       const victim = left.includes(master) ? master : (left[0] ?? 0)
       left = left.filter((node) => node !== victim)

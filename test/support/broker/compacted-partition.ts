@@ -178,7 +178,7 @@ export class CompactedPartition {
   async read(files: PartitionFiles, offset: number, bytesMax = 1_000): Promise<Uint8Array[]> {
     const { segments, endOffset } = this.state
     const batches: Uint8Array[] = []
-    for (let next = offset; next < endOffset; ) {
+    for (let next = offset; next < endOffset;) {
       const found = await files.read(partitionName, segments, next, bytesMax)
       assert.ok(found.length > 0, `there are batches at ${next}`)
       for (const batch of found) {

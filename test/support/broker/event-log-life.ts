@@ -94,7 +94,7 @@ export class EventLogLife {
   async checkAll(files: PartitionFiles): Promise<void> {
     for (const name of this.#partitions) {
       const { startOffset, endOffset } = this.#log.partition(name) ?? { startOffset: 0, endOffset: 0 }
-      for (let offset = startOffset; offset < endOffset; ) offset = await this.#read(files, name, offset)
+      for (let offset = startOffset; offset < endOffset;) offset = await this.#read(files, name, offset)
     }
   }
 

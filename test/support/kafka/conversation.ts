@@ -130,7 +130,7 @@ class Conversation {
     const login = this.#loginWith(mechanism, user, password)
     const next = login.begin()
     await this.#ask(name, 'SaslHandshake', { mechanism })
-    for (let message = await next(new Uint8Array(0)); message !== undefined; ) {
+    for (let message = await next(new Uint8Array(0)); message !== undefined;) {
       const response = await this.#ask(name, 'SaslAuthenticate', { authBytes: message })
       if (response?.errorCode !== 0) {
         this.#output.push(

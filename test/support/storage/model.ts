@@ -63,7 +63,7 @@ export class LogModel {
 
   /** Issues `count` operations in bursts, waits for each burst, and sometimes reads between them. */
   async work(log: WriteAheadLog, count: number): Promise<void> {
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const burst = this.#random.between(1, 5)
       const promises: Promise<void>[] = []
       for (let i = 0; i < burst; i++) promises.push(this.#issue(log))

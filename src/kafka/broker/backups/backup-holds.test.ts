@@ -48,7 +48,7 @@ async function begin(retentionMs: string, names = ['n1', 'n2', 'n3']) {
     },
     async saved(end: number): Promise<number[]> {
       const offsets: number[] = []
-      for (let offset = 0; offset < end; ) {
+      for (let offset = 0; offset < end;) {
         const range = { offset, end, bytesMax: 1_000 }
         const part = await machines.run(() => machines.brokerOf(saver).backups.read(name, range))
         const { start, next, batches } = present(part, 'the partition exists')

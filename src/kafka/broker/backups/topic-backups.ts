@@ -269,7 +269,7 @@ export class TopicBackups {
     name: PartitionName,
     range: BackupRange,
   ): Promise<BackupPart | undefined> {
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       try {
         return await this.#readAnyReplica(reading, name, range)
       } catch (error) {
@@ -286,7 +286,7 @@ export class TopicBackups {
   ): Promise<BackupPart | undefined> {
     const { catalog, groups, time } = this.#options
     const { increment, hold } = reading
-    for (let untilMs: number | undefined; ; ) {
+    for (let untilMs: number | undefined; ;) {
       const { node, files } = this.#sourceOf(reading, name)
       try {
         return await this.#source.read(node, name, range, { files, increment, hold: hold.id })

@@ -70,7 +70,7 @@ export class LoggedSettings {
     const endMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, endMs - time.monotonicMs())
     const isMissing = (wanted: Settings): boolean => !isSame(replica.log.settings.get(wanted.name), wanted)
-    for (let open = names; open.length > 0; ) {
+    for (let open = names; open.length > 0;) {
       const { term } = replica
       const rows = open.map((name) => ({ name, row: replica.log.settings.get(name) }))
       const confirmed = await catalog.confirm(leftMs())

@@ -32,7 +32,7 @@ test('every member compacts, and readers get the result from each leader', async
     const name = await leader()
     assert.ok(machines.events.includes(`${name} partition-compacted`))
     const found: string[] = []
-    for (let offset = 0; offset < 6; ) {
+    for (let offset = 0; offset < 6;) {
       const batches = await machines.run(() => machines.brokerOf(name).read(topic, 0, offset, 100))
       offset = lastOffsetOf(present(batches.at(-1), 'a read returns a batch')) + 1
       for (const { key, value } of recordsOf(batches))
@@ -63,7 +63,7 @@ async function oneTopic(configuration: Record<string, string>) {
   const keys = async (): Promise<string[]> => {
     const found: string[] = []
     const { startOffset, endOffset } = broker.partition(topic, 0)
-    for (let offset = startOffset; offset < endOffset; ) {
+    for (let offset = startOffset; offset < endOffset;) {
       const batches = await machines.run(() => broker.read(topic, 0, offset, 1_000_000))
       offset = lastOffsetOf(present(batches.at(-1), 'a read returns a batch')) + 1
       for (const { key } of recordsOf(batches)) found.push(`${utf8Decode(present(key, 'a key'))}`)

@@ -96,7 +96,7 @@ export class BatchInspector {
    * deleted or compacted away. Errors: those of `findBatch`.
    */
   async find(partition: SearchedPartition, timestamp: number): Promise<FoundRecord | undefined> {
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const { next, found } = await this.#searches.run(() => this.#searchBatch(partition, timestamp, offset))
       if (next === undefined) return found
       offset = next
@@ -148,7 +148,7 @@ function* findRecord(
   wanted: { readonly offset: number; readonly timestamp: number },
 ): Generator<void, FoundRecord | undefined, void> {
   let count = 0
-  for (const cursor = new RecordCursor(header, records); cursor.next(); ) {
+  for (const cursor = new RecordCursor(header, records); cursor.next();) {
     const { offset, timestamp } = cursor
     if (offset >= wanted.offset && timestamp >= wanted.timestamp)
       return { offset, timestamp, leaderEpoch: header.leaderEpoch }

@@ -385,7 +385,7 @@ export class PartitionGroup {
   /** Searches the batches that are not yet in the files. They stay in memory until they are. */
   #findRecent(name: PartitionName, timestamp: number, first: number): BatchHeader | undefined {
     const { endOffset } = this.partition(name)
-    for (let offset = Math.max(first, this.#files.endOffset(name)); offset < endOffset; ) {
+    for (let offset = Math.max(first, this.#files.endOffset(name)); offset < endOffset;) {
       const batch = this.#log.peekRecent(name, offset)
       const header = readBatchHeader(present(batch, 'batches that are not in the files are in memory'))
       if (header.maxTimestamp >= timestamp) return header

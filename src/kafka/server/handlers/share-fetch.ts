@@ -196,7 +196,7 @@ class ShareFetch {
     const { broker, time } = this.#call
     const { topic } = hosted.place
     const { isCommittedOnly } = shareSettings(broker, hosted.place)
-    for (let before: number | undefined; ; ) {
+    for (let before: number | undefined; ;) {
       const { endOffset, stableOffset } = broker.partition(topic, partition.partition)
       const end = isCommittedOnly ? stableOffset : endOffset
       const from = hosted.share.nextOffset(time.monotonicMs())

@@ -144,7 +144,7 @@ export async function sortInTurns(
   const left = await sortInTurns(time, names.slice(0, names.length >> 1), turn)
   const right = await sortInTurns(time, names.slice(names.length >> 1), turn)
   const sorted: string[] = []
-  for (let i = 0, j = 0; sorted.length < names.length; ) {
+  for (let i = 0, j = 0; sorted.length < names.length;) {
     if (sorted.length % itemsPerTurn === 0 && turn.isOver()) await turn.next()
     const isLeft = j === right.length || (i < left.length && (left[i] as string) < (right[j] as string))
     sorted.push((isLeft ? left[i++] : right[j++]) as string)

@@ -55,7 +55,7 @@ export class MovePace implements Transfers {
     const fetched = this.#fetched
     fetched.allowed()
     fetched.used += bytes
-    for (const { used } = fetched; fetched.allowed() < used && isWanted(); ) await sleep(this.#time, pollMs)
+    for (const { used } = fetched; fetched.allowed() < used && isWanted();) await sleep(this.#time, pollMs)
   }
 }
 

@@ -245,7 +245,7 @@ async function readAll<Machine extends StateMachine<unknown>>(
   end: number,
 ): Promise<Entry[]> {
   const all: Entry[] = []
-  for (let next = first; next < end; ) {
+  for (let next = first; next < end;) {
     const { entries } = await log.read(group, next, end, readBytesMax)
     assert(entries.length > 0, 'a read inside the log returns at least one entry')
     for (const entry of entries) all.push(entry)

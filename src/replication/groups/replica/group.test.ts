@@ -93,7 +93,7 @@ class ManualTime implements Time {
 
   /** Runs turns until none is requested. */
   async settle(): Promise<void> {
-    for (let idle = 0; idle < 3; ) {
+    for (let idle = 0; idle < 3;) {
       const turns = this.#turns.splice(0)
       for (const turn of turns) turn()
       idle = turns.length > 0 ? 0 : idle + 1

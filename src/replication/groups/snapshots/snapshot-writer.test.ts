@@ -163,7 +163,7 @@ class Environment {
 
   async #save(mark: SnapshotMetadata, next: () => Uint8Array | undefined): Promise<SnapshotFile> {
     if (this.hasFiles) assert.ok(mark.end.index <= this.durable, 'a saved snapshot refers to durable files')
-    for (let chunk = next(); chunk !== undefined; ) {
+    for (let chunk = next(); chunk !== undefined;) {
       await this.#wait()
       assert.equal(chunk.length, 1, 'a chunk lasts until the next is read')
       const written: Uint8Array = chunk
@@ -243,7 +243,7 @@ test('one cut is open at a time, and the log is released only up to a kept snaps
     }
     if (random.chance(0.5)) environment.isStopped = true
     // All waiting calls end, whatever happened to the calls before them.
-    for (let idle = 0; idle < 5; ) idle = (await environment.step()) ? 0 : idle + 1
+    for (let idle = 0; idle < 5;) idle = (await environment.step()) ? 0 : idle + 1
     assert.deepEqual(
       [environment.failures, environment.readers, environment.openCuts],
       [[], 0, 0],

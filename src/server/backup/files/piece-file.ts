@@ -31,7 +31,7 @@ export function* readPieces(path: string, options: ReadOptions): Generator<Uint8
   const read = (count: number): Buffer => {
     if (count > pieceBytesMax) throw damaged
     const target = Buffer.alloc(count)
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       const size = readSync(descriptor, target, at, count - at, position + at)
       if (size === 0) throw damaged
       at += size

@@ -125,7 +125,7 @@ export class BackupFile implements BoltSource {
 
   read(position: number, count: number): Uint8Array {
     const bytes = new Uint8Array(count)
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       const size = readSync(this.#descriptor, bytes, at, count - at, position + at)
       if (size === 0) throw new QuorateError('data-damaged', `${this.#path} became shorter while it was read`)
       at += size

@@ -47,7 +47,7 @@ export function writeFrame(writer: ByteWriter, { kind, name, bytes }: Frame): vo
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
 export function* framesIn(bytes: Uint8Array): Iterable<Frame> {
-  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+  for (const reader = new ByteReader(bytes); reader.remaining > 0;) {
     const kind = kinds[reader.u8() - 1]
     if (kind === undefined)
       throw new QuorateError('format-unsupported', 'an increment was saved by a later version of Quorate')

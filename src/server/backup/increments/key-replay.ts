@@ -63,7 +63,7 @@ function* changesOf(replay: Replay, base: Base): Iterable<Change> {
 
 /** Returns the revision of the base. */
 function* changesOfBase(base: Base): Generator<Change, number, void> {
-  for (const items = base.items(); ; ) {
+  for (const items = base.items(); ;) {
     const { done, value } = items.next()
     if (done) return value.revision
     if (value.kind === 'change') yield value

@@ -118,7 +118,7 @@ async function* newRecords(
   if (facts.aborted.length > 0 || facts.compactedEnd > 0)
     yield frameOf('append', factSeries(name), encodeJson(facts))
   let { start } = row
-  for (let offset = Math.max(start, savedEnd ?? 0); offset < end; ) {
+  for (let offset = Math.max(start, savedEnd ?? 0); offset < end;) {
     const part = await topics.read(name, { offset, end, bytesMax: readBytes })
     if (part === undefined) return undefined
     assert(offset < part.next && part.next <= end, 'a read of records advances, and stays before the end')

@@ -201,7 +201,7 @@ class KeyRestore {
     const first = bytesFromLatin1(this.#options.target)
     const { end } = prefixRange(first)
     let limit = page.firstKeys
-    for (let key: Uint8Array | undefined = first.length > 0 ? first : zero; key !== undefined; ) {
+    for (let key: Uint8Array | undefined = first.length > 0 ? first : zero; key !== undefined;) {
       const { kvs, more } = await this.#readPage({ ...plainRangeRequest, key, rangeEnd: end ?? zero, limit })
       yield* kvs
       const last = kvs.at(-1)

@@ -31,7 +31,7 @@ export async function persistently<Result>(
   advance: () => number = () => 0,
 ): Promise<Result> {
   let backoff: Backoff | undefined
-  for (let last = advance(); ; ) {
+  for (let last = advance(); ;) {
     try {
       return await attempt()
     } catch (error) {

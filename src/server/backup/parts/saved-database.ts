@@ -51,7 +51,7 @@ export function databaseOfUpdates(
 ): SavedDatabase {
   const writers = Array.from({ length: Math.ceil((bytes + 1) / bytesMax) }, () => new ByteWriter())
   for (const piece of pieces) {
-    for (const reader = new ByteReader(piece); reader.remaining > 0; ) {
+    for (const reader = new ByteReader(piece); reader.remaining > 0;) {
       const update = readUpdate(reader)
       writeUpdate(writers[hashOfString(update.key) % writers.length] as ByteWriter, update)
     }
@@ -64,7 +64,7 @@ export function databaseOfUpdates(
     for (const bucket of writers.keys()) {
       const data = new CrdtMap()
       for (const piece of spool.read(`updates ${bucket}`))
-        for (const reader = new ByteReader(piece); reader.remaining > 0; ) data.merge(readUpdate(reader))
+        for (const reader = new ByteReader(piece); reader.remaining > 0;) data.merge(readUpdate(reader))
       yield* valuesIn(keyspaceForReads(data, nowMs))
     }
   }

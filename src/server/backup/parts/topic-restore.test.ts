@@ -80,7 +80,7 @@ async function consume(
 ): Promise<ExpectedRecord[]> {
   const found: ExpectedRecord[] = []
   const { leaderId } = await cluster.partition(topic, partition)
-  for (let offset = start; ; ) {
+  for (let offset = start; ;) {
     const fields = 'maxWaitMs: 0, isolationLevel: 1'
     const response = await cluster.fetch(leaderId, topic, { partition, offset, fields })
     const { highWatermark, lastStableOffset, logStartOffset } = response

@@ -94,7 +94,7 @@ class ContinuousBackup {
     if (base === undefined) this.#nextCheckMs += checkMsOf(periodMs)
     await this.#checkIfDue(readBack)
     this.#demand = await this.#options.awaitDemand(0, 0)
-    for (let lastMs = time.monotonicMs() - periodMs; ; ) {
+    for (let lastMs = time.monotonicMs() - periodMs; ;) {
       const [startMs, bytesBefore, awaited] = [time.monotonicMs(), this.#totalBytes, this.#awaited]
       this.#awaited = undefined
       const loggedBefore = await loggedBytes()

@@ -333,7 +333,7 @@ function floorOf(history: KvHistory, placed: readonly PlacedCall[]): (time: numb
   for (const { revision } of seen) highest.push(Math.max(revision, highest.at(-1) ?? 0))
   return (time) => {
     let first = 0
-    for (let end = seen.length; first < end; ) {
+    for (let end = seen.length; first < end;) {
       const middle = (first + end) >> 1
       if (present(seen[middle], 'inside').seenAt < time) first = middle + 1
       else end = middle

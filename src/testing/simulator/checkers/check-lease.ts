@@ -119,7 +119,7 @@ function firstSightOf(sightings: readonly Sighting[]): (revision: number) => num
   })
   return (revision) => {
     let count = 0
-    for (let end = sorted.length; count < end; ) {
+    for (let end = sorted.length; count < end;) {
       const middle = (count + end) >> 1
       if ((sorted[middle]?.revision ?? 0) >= revision) count = middle + 1
       else end = middle

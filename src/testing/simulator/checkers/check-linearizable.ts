@@ -195,7 +195,7 @@ class Search<State, Input, Output> {
   /** Executes all reads that fit, because every continuation may begin with them. Then queues the position. */
   #enqueue(position: Position<State>): void {
     const { executed } = position
-    for (let isChanged = true; isChanged; ) {
+    for (let isChanged = true; isChanged;) {
       while (executed.has(position.first)) position.first++
       isChanged = false
       for (const i of this.#candidates(position)) {
@@ -268,7 +268,7 @@ export function partitionCalls<Call>(
     let root = key
     for (let parent = parents.get(root); parent !== undefined; parent = parents.get(root)) root = parent
     // Link every key on the path directly to the root, which shortens later searches.
-    for (let at = key; at !== root; ) {
+    for (let at = key; at !== root;) {
       const parent = parents.get(at) ?? root
       parents.set(at, root)
       at = parent

@@ -87,7 +87,7 @@ class EventLog {
   /** Returns the position of the first event at this revision or a later one. */
   positionOf(revision: number): number {
     let first = 0
-    for (let end = this.#events.length; first < end; ) {
+    for (let end = this.#events.length; first < end;) {
       const middle = (first + end) >> 1
       if (present(this.#events[middle], 'inside').revision < revision) first = middle + 1
       else end = middle

@@ -127,7 +127,7 @@ function pathTo<Kind extends string>(
   reached: ReadonlyMap<number, Edge<Kind> | undefined>,
 ): Edge<Kind>[] {
   const edges: Edge<Kind>[] = []
-  for (let node = to; node !== from; ) {
+  for (let node = to; node !== from;) {
     const edge = present(reached.get(node), 'every reached node but the first has an edge')
     edges.push(edge)
     node = edge.from

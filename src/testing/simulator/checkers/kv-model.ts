@@ -22,8 +22,7 @@ export interface ModelPair {
 }
 
 export type ModelEvent =
-  | { readonly kind: 'put'; readonly pair: ModelPair }
-  | { readonly kind: 'delete'; readonly key: string }
+  { readonly kind: 'put'; readonly pair: ModelPair } | { readonly kind: 'delete'; readonly key: string }
 
 /** All changes of one revision, in the order of the operations. */
 export interface RevisionRecord {

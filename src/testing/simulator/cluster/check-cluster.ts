@@ -14,14 +14,7 @@ import type { ListedMember, NodeStatus } from './server-interface.ts'
 
 type RaftState = { -readonly [Field in RaftField]: RaftView[Field] } & { life: number }
 type RaftField =
-  | 'role'
-  | 'term'
-  | 'vote'
-  | 'commitIndex'
-  | 'durableIndex'
-  | 'lastIndex'
-  | 'appliedIndex'
-  | 'durableState'
+  'role' | 'term' | 'vote' | 'commitIndex' | 'durableIndex' | 'lastIndex' | 'appliedIndex' | 'durableState'
 
 export class ClusterChecker {
   readonly violations: Violation[] = []

@@ -114,7 +114,7 @@ export class TopicServers {
       const ends = new Map(own().map((name) => [name, endOf(log, name)]))
       const result = apply(command)
       for (const name of own()) {
-        for (let offset = ends.get(name) ?? 0; offset < endOf(log, name); ) {
+        for (let offset = ends.get(name) ?? 0; offset < endOf(log, name);) {
           const batches = present(log.readRecent(name, offset, readBytes), 'a new batch is in memory')
           for (const record of batches.flatMap(seenRecords)) {
             this.see(server, partitionOf(name), record)
@@ -132,7 +132,7 @@ export class TopicServers {
       for (const { log, files } of this.#brokers.get(server)?.partitionGroups ?? []) {
         for (const name of log.partitions()) {
           const segments = log.partition(name)?.segments ?? []
-          for (let offset = segments[0]?.baseOffset ?? Infinity; offset < files.endOffset(name); ) {
+          for (let offset = segments[0]?.baseOffset ?? Infinity; offset < files.endOffset(name);) {
             const last = (await files.read(name, segments, offset, readBytes)).at(-1)
             offset = lastOffsetOf(present(last, 'a read returns at least one batch')) + 1
           }

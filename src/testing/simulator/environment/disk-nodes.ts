@@ -168,7 +168,7 @@ function forEachSector(
   visit: (sector: number, first: number, end: number) => void,
 ): void {
   const end = change.position + change.bytes.length
-  for (let first = change.position; first < end; ) {
+  for (let first = change.position; first < end;) {
     const sector = Math.floor(first / sectorSize)
     const sectorEnd = Math.min(end, (sector + 1) * sectorSize)
     visit(sector, first, sectorEnd)

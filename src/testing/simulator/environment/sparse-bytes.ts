@@ -64,7 +64,7 @@ function forEachPage(
   count: number,
   visit: (page: number, offset: number, length: number, done: number) => void,
 ): void {
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const offset = (position + done) % pageSize
     const length = Math.min(pageSize - offset, count - done)
     visit(Math.floor((position + done) / pageSize), offset, length, done)

@@ -80,7 +80,7 @@ export class ClosingLoad {
     connection[ending]()
     await disturbed
     let count = await writer.count(leader)
-    for (const endAt = scheduler.now + storeMsMax; count !== before + sent && scheduler.now < endAt; ) {
+    for (const endAt = scheduler.now + storeMsMax; count !== before + sent && scheduler.now < endAt;) {
       await scheduler.wait(pollMs)
       count = await writer.count(leader)
     }

@@ -138,7 +138,7 @@ export class ConsistentLoad {
     await until(healedPromises.serves, reader, (session) => this.#pushToLeft(session, nodes))
     await until(healedPromises.serves, reader, (session) => this.#readFinally(session))
     // After a new final read, the replicas that matched the earlier one are compared again.
-    for (let callCount = -1; callCount !== this.#calls.length && this.violations.length === 0; ) {
+    for (let callCount = -1; callCount !== this.#calls.length && this.violations.length === 0;) {
       callCount = this.#calls.length
       for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
     }

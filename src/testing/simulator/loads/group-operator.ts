@@ -68,7 +68,7 @@ export class GroupOperator {
       const topic = await this.#createTopic()
       this.#topic = topic
       if (topic === undefined) await cluster.scheduler.wait(retryMs)
-      for (let goesOn = true; topic !== undefined && goesOn && !isStopped(); ) {
+      for (let goesOn = true; topic !== undefined && goesOn && !isStopped();) {
         const areKnown = await Promise.all([this.#renewConsumers(topic), this.#renewShares(topic)])
         goesOn = !areKnown.includes(false) && random.chance(keepChance)
       }

@@ -141,7 +141,7 @@ async function readPartition(
   const topic = broker.topicById(created.id) ?? created
   const { startOffset, endOffset } = await broker.confirmPartition(topic, partition, timeoutMs)
   const records: number[] = []
-  for (let offset = startOffset; offset < endOffset; ) {
+  for (let offset = startOffset; offset < endOffset;) {
     const batches = await broker.read(topic, partition, offset, 65_536)
     records.push(...batches.flatMap(seenRecords).map(({ value }) => Number(value)))
     offset = lastOffsetOf(present(batches.at(-1), 'a read returns a batch')) + 1

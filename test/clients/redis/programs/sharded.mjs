@@ -115,7 +115,7 @@ async function startJobs(port) {
   return {
     add: () => queues[added % names.length].add('job', { number: added++ }, { removeOnComplete: true }),
     async finish() {
-      for (const endMs = Date.now() + 30_000; done.length < added && Date.now() < endMs; ) await sleep(50)
+      for (const endMs = Date.now() + 30_000; done.length < added && Date.now() < endMs;) await sleep(50)
       await Promise.all([...workers, ...queues].map((one) => one.close()))
       connection.disconnect()
       assert.deepEqual([done.length, new Set(done).size, errors], [added, added, []])
