@@ -39,9 +39,7 @@ export interface CallResult {
 }
 
 export type LogRecord =
-  | { readonly effects: Uint8Array }
-  | { readonly result: CallResult }
-  | { readonly notice: Notice }
+  { readonly effects: Uint8Array } | { readonly result: CallResult } | { readonly notice: Notice }
 
 export interface PartHead {
   readonly term: number

@@ -143,7 +143,7 @@ export class Registrar {
   #takeBatch(unsent: Iterator<string, void>): readonly NameCount[] {
     const counts: NameCount[] = []
     const changed = this.#changed[Symbol.iterator]()
-    for (let bytes = 0; counts.length < batchCountMax && bytes < batchBytesMax; ) {
+    for (let bytes = 0; counts.length < batchCountMax && bytes < batchBytesMax;) {
       const next = (this.#isComplete ? changed : unsent).next()
       if (next.done === true && this.#isComplete) break
       if (next.done === true) this.#isComplete = true

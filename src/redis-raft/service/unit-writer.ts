@@ -199,7 +199,7 @@ export class UnitWriter {
   async #gather(): Promise<void> {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + gatherMsMax
-    for (let before = -1; this.#open.waitingCount > before; ) {
+    for (let before = -1; this.#open.waitingCount > before;) {
       before = this.#open.waitingCount
       await time.yieldTurn()
       if (this.#open.waitingCount >= gatheredCountMax || time.monotonicMs() >= untilMs) return

@@ -37,7 +37,7 @@ export async function runOnOwnSlots(request: Request, own: OwnSlots, ask: Ask): 
     return (await ask(0, request)).reply
   }
   const replies: Reply[] = []
-  for (let slot = nextSlot(ranges, 0); slot !== undefined; ) {
+  for (let slot = nextSlot(ranges, 0); slot !== undefined;) {
     const { reply, end } = await ask(slot, request)
     if (isError(reply)) {
       const hasChanged = replies.length > 0 && (command.access === 'write' || changesFunctions.test(name))

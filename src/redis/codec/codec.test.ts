@@ -12,7 +12,7 @@ function read(
 ): { requests: (readonly string[])[]; problem?: string } {
   const reader = new RequestReader(limits)
   const requests: (readonly string[])[] = []
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const size = sizeOf()
     reader.push(bytesFromLatin1(text.slice(at, at + size)))
     at += size

@@ -85,7 +85,7 @@ function bytesOf(actions: readonly Action[]): [first: number, end: number] {
 function* readActions(keyspace: Keyspace, args: readonly string[]): Steps<readonly Action[] | Refusal> {
   const actions: Action[] = []
   let overflow: Overflow = 'WRAP'
-  for (let i = 0; i < args.length; ) {
+  for (let i = 0; i < args.length;) {
     const name = (args[i] as string).toUpperCase()
     const [first, second, third] = args.slice(i + 1, i + 4)
     if (name === 'OVERFLOW' && first !== undefined) {

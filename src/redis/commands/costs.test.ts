@@ -52,7 +52,7 @@ test('a request that deletes many small keys works in short steps', () => {
     const { journal } = member.keyspace
     const work = start(member.keyspace, args)
     assert.ok(isSteps(work))
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const before = journal.changeCount
       isDone = work.next().done === true
       assert.ok(journal.changeCount - before < keys.length / 4, args[0])

@@ -68,7 +68,7 @@ export function readSearch(
   const flags = new Set<string>()
   const isNew = form.centre === undefined
   const given = new Set<string>()
-  for (let at = firstOption; ; ) {
+  for (let at = firstOption; ;) {
     if (centre !== undefined && 'error' in centre) return centre
     if (area !== undefined && 'error' in area) return area
     if (at === args.length) break

@@ -150,7 +150,7 @@ function encodeSparse(registers: Uint8Array): string | undefined {
   for (let index = 0, count = 1; index < registerCount; index += count) {
     const run = registers[index] as number
     const countMax = Math.min(registerCount - index, run === 0 ? registerCount : 4)
-    for (count = 1; count < countMax && registers[index + count] === run; ) count++
+    for (count = 1; count < countMax && registers[index + count] === run;) count++
     if (run > 0) codes.push(0x80 | ((run - 1) << 2) | (count - 1))
     else if (count <= 64) codes.push(count - 1)
     else codes.push(0x40 | ((count - 1) >> 8), (count - 1) & 255)

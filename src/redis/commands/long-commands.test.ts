@@ -64,7 +64,7 @@ test('keys under one hash tag are listed, counted and expired in short steps', (
   }
   for (const leftCount of [tagged.length / 2, 0]) {
     assert.equal(member.run('DBSIZE'), `:${leftCount}`)
-    for (let isAll = false; !isAll; ) {
+    for (let isAll = false; !isAll;) {
       const before = keyspace.journal.changeCount
       isAll = keyspace.expireSome(member.nowMs, 200)
       assert.ok(keyspace.journal.changeCount - before < 1_000)

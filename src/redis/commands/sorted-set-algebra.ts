@@ -151,7 +151,7 @@ function readOptions(
   let weights: readonly (number | undefined)[] = Array.from({ length: keyCount }, () => 1)
   let join = joins.SUM as Join
   let isCounted = false
-  for (let i = 0; i < args.length; ) {
+  for (let i = 0; i < args.length;) {
     const arg = command.startsWith('zdiff') ? undefined : args[i]?.toUpperCase()
     if (arg === 'WEIGHTS' && i + keyCount < args.length) {
       weights = args.slice(i + 1, i + 1 + keyCount).map(parseFloatArgument)

@@ -107,7 +107,7 @@ function* deliveriesFrom(
   deliveries: StreamGroup['deliveries'] | undefined,
   start: string,
 ): Iterable<Delivery> {
-  for (let first: string | undefined = start; deliveries !== undefined && first !== undefined; ) {
+  for (let first: string | undefined = start; deliveries !== undefined && first !== undefined;) {
     const at: number = deliveries.rankOf(deliveryAt(first))
     const batch: readonly Delivery[] = deliveries.slice(at, at + batchSize)
     yield* batch

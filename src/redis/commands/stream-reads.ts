@@ -239,7 +239,7 @@ export function withoutBlockOption(args: Args): Args {
 /** The last one counts. A group, a consumer or a stream may have the name of an option. */
 function blockOptionsAt(args: Args): readonly number[] {
   const found: number[] = []
-  for (let at = 1; !/^streams$/i.test(args[at] ?? 'streams'); ) {
+  for (let at = 1; !/^streams$/i.test(args[at] ?? 'streams');) {
     const option = (args[at] ?? '').toUpperCase()
     if (option === 'BLOCK') found.push(at)
     at += option === 'NOACK' ? 1 : option === 'GROUP' ? 3 : 2

@@ -335,7 +335,7 @@ export class CrdtMap {
   }
 
   *#walk(slot: number, isWanted: KeyFilter): Iterable<readonly string[]> {
-    for (let after: Hashed | undefined; this.#slots[slot] !== undefined; ) {
+    for (let after: Hashed | undefined; this.#slots[slot] !== undefined;) {
       const { keys, last } = this.#pageOf(slot, after, isWanted)
       yield keys
       if (last === undefined) return
@@ -374,7 +374,7 @@ export class CrdtMap {
   ): { readonly keys: readonly string[]; readonly isAll: boolean } {
     const keys: string[] = []
     let count = 0
-    for (let left = slotCount; left > 0; ) {
+    for (let left = slotCount; left > 0;) {
       if (count >= countMax) return { keys, isAll: false }
       const slot = this.#slots[this.#expirySlot]
       if (slot !== undefined && (slot.firstExpiry <= cutoffMs || slot.pass !== undefined)) {

@@ -67,7 +67,7 @@ export class EffectDecoder {
     if (new ByteReader(chunk).u8() !== formatVersion) throw unsupported('version')
     this.bytes = chunk
     this.#numbers = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
-    for (let at = 1; at < chunk.length; )
+    for (let at = 1; at < chunk.length;)
       at = chunk[at] === pieceCode ? this.#readPiece(at + 1) : this.#readEffect(at)
   }
 

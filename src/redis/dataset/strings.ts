@@ -55,7 +55,7 @@ export function sliceString(key: KeyCell, first: number, wantedEnd: number): str
     return latin1FromRange(cells.pageOf(single).bytes, offset, offset + end - first)
   }
   const joined = allocateMemory(end - first)
-  for (let at = first; at < end; ) {
+  for (let at = first; at < end;) {
     const size = Math.min(end - at, pageSize - (at % pageSize))
     const page = pageAt(key, at)
     if (page === noCell) joined.fill(0, at - first, at - first + size)
@@ -138,7 +138,7 @@ function put(key: KeyCell, offset: number, part: string): void {
     return
   }
   const { cells } = key
-  for (let done = 0; done < part.length; ) {
+  for (let done = 0; done < part.length;) {
     const at = offset + done
     const piece = part.slice(done, done + pageSize - (at % pageSize))
     let page = pageAt(key, at)

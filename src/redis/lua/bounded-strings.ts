@@ -43,7 +43,7 @@ export function joinStrings(machine: Machine, parts: readonly string[], separato
 /** As `text.indexOf(searched, first)`. */
 export function indexOfString(meter: Meter, text: string, searched: string, first: number): number {
   const head = searched.slice(0, headSizeMax)
-  for (let from = first; from <= text.length; ) {
+  for (let from = first; from <= text.length;) {
     const found = text.slice(from, from + windowSize + head.length).indexOf(head)
     meter.spend(costs.item + (found < 0 ? Math.min(windowSize, text.length - from) : found))
     from += found < 0 ? windowSize : found

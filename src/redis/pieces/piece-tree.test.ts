@@ -27,7 +27,7 @@ class Pair {
 
   rankOf(weight: number, name: string): number {
     let low = 0
-    for (let high = this.rows.length; low < high; ) {
+    for (let high = this.rows.length; low < high;) {
       const middle = (low + high) >>> 1
       const row = this.rows[middle] as Row
       if (row[0] < weight || (row[0] === weight && row[1] < name)) low = middle + 1
@@ -169,7 +169,7 @@ test('a tree is freed in steps, and a paused walk then ends', () => {
   for (let at = 0; at < 1_000; at++) tree.put(at, '', 'x'.repeat(1_500))
   const walk = tree.walk(rowOf)
   walk.next()
-  for (let isLeft = true; isLeft; ) {
+  for (let isLeft = true; isLeft;) {
     const before = owner.cells.count
     isLeft = tree.freeSome()
     assert.ok(before - owner.cells.count <= 64)

@@ -163,7 +163,7 @@ class Decoder {
 
   #string(): string {
     this.#position++
-    for (let text = ''; ; ) {
+    for (let text = ''; ;) {
       text += this.#match(unescaped)
       const [at, character] = [this.#position, this.#text[this.#position]]
       if (character === '"') {

@@ -57,7 +57,7 @@ function* itemsOf(args: Arguments, position: () => number): Iterable<Item> {
   const [{ machine }, format] = [args, args.string(1)]
   let isLittle = true
   let alignment = 1
-  for (let at = 0; at < format.length; ) {
+  for (let at = 0; at < format.length;) {
     machine.meter.spend(5 * costs.conversion)
     const letter = format[at++] as string
     numberForm.lastIndex = at

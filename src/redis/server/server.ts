@@ -225,7 +225,7 @@ export class RedisServer {
     const limit = this.admin.limits.alwaysWritable
     if (limit === undefined || this.#isEvicting) return
     this.#isEvicting = true
-    for (let before = -1; limit.evictedCount > before; ) {
+    for (let before = -1; limit.evictedCount > before;) {
       before = limit.evictedCount
       await this.#options.time.yieldTurn()
       const { storage } = this.#data ?? {}

@@ -64,7 +64,7 @@ export class Order<T> implements OrderView<T> {
   /** The stored item that compares equal to `one`. */
   find(one: T): T | undefined {
     const weight = this.#weightOf(one)
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       const at = this.#countUpTo(node, one, weight) - 1
       if (at < 0) return undefined
       if (node.children === undefined) return this.#isAt(node, at, one) ? node.items[at] : undefined
@@ -81,7 +81,7 @@ export class Order<T> implements OrderView<T> {
 
   countBefore(isBefore: (one: T) => boolean): number {
     let count = 0
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       const { items, children } = node
       const end = countWhile(items.length, (at) => isBefore(items[at] as T))
       if (children === undefined || end === 0) return count + end
@@ -226,7 +226,7 @@ function collect<T>({ items, children }: Node<T>, first: number, end: number, fo
 /** Binary search: the number of indexes from 0 on that satisfy `condition`. */
 export function countWhile(count: number, condition: (index: number) => boolean): number {
   let low = 0
-  for (let high = count; low < high; ) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >>> 1
     if (condition(middle)) low = middle + 1
     else high = middle
