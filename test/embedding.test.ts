@@ -9,7 +9,7 @@ import test, { after, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { openQuorate, type Quorate } from '../src/index.ts'
 import { unnamedTypes } from './support/declarations.ts'
-import { installedPackage, runsTypeScript, writeProgram } from './support/package.ts'
+import { installedPackage, writeProgram } from './support/package.ts'
 import { freePorts } from './support/ports.ts'
 import { isLeftOut } from './support/slow.ts'
 
@@ -77,8 +77,6 @@ const start = async (setup: ServerSetup): Promise<SimulatedServer> => startQuora
 export const run = async (): Promise<unknown> => [await disk.list('/'), machine.boot(), await simulate(1, start, drawOptions(1))]
 `
 
-const sameOnEveryNode = 'the declarations are the same on every Node'
-
 function installDeclarations(): void {
   if (installedPackage !== undefined) {
     symlinkSync(installedPackage, installed)
@@ -96,7 +94,6 @@ function compile(...args: string[]): string {
 
 test('the examples, an older program and one with quorate/testing compile against the declarations', (t) => {
   if (isLeftOut(t)) return
-  if (!runsTypeScript) return t.skip(sameOnEveryNode)
   installDeclarations()
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   const programs = [...examples.map(({ program }) => program), olderProgram, testingProgram]
@@ -123,7 +120,6 @@ test('the examples, an older program and one with quorate/testing compile agains
 
 test('every type that an export mentions can be imported from the same entry', (t) => {
   if (isLeftOut(t)) return
-  if (!runsTypeScript) return t.skip(sameOnEveryNode)
   const declarations = join(installed, 'dist', 'types')
   // Users only read these types. They can refer to their parts as ServerStatus['group'].
   assert.deepEqual(unnamedTypes(join(declarations, 'index.d.ts'), ['ServerStatus']), [])
@@ -147,7 +143,7 @@ test('the examples of the manual print the output shown there', async (t) => {
   t.after(() => process.chdir(root))
   for (const [i, { program, output }] of examples.entries()) {
     const runnable = await withFreePorts(program)
-    const file = await writeProgram(join(project, `run-${i}`), runnable)
+    const file = writeProgram(join(project, `run-${i}`), runnable)
     const server = await serverOf(runnable)
     assert.equal(await printedBy(t, file), output, program)
     await server?.close()

@@ -31,7 +31,7 @@ async function start(
     await program?.ended()
   })
   const directory = temporaryDirectory(t)
-  const path = await writeProgram(join(directory, name), sourceOf(name))
+  const path = writeProgram(join(directory, name), sourceOf(name))
   const inDirectory = ['sh', '-c', 'cd "$0" && exec "$@"', directory]
   program = startProgram(args, { QUORATE_ENDPOINTS: quorate?.clientUrl ?? '' }, inDirectory, path)
   return program

@@ -1,5 +1,5 @@
 // Makes dist/: the executable, the entries of the package with their declarations, the lazy modules of both, and the pages
-// for browsers. `--executable [PATH]` leaves out the entries. Plain JavaScript, because any Node may be the one that installs.
+// for browsers. `--executable [PATH]` leaves out the entries. Plain JavaScript, so that an older Node can say what is needed.
 //
 // The bundles contain the sources as they are. A lazy module is a name in `imports` of package.json, which a `lazy.cjs` requires
 // on first use. In the sources Node resolves that name, and in a bundle it leads to the file of the same name.
@@ -18,7 +18,6 @@ const sources = {
   },
   entries: { index: 'src/index.ts', streams: 'src/streams.ts' },
   testing: 'src/testing.ts',
-  readBuild: 'src/server/main/read-build.ts',
   console: 'src/server/console/page',
   playground: 'src/testing/playground/page',
 }
@@ -26,12 +25,19 @@ const sources = {
 process.chdir(fileURLToPath(new URL('..', import.meta.url)))
 const { engines, imports } = JSON.parse(readFileSync('package.json', 'utf8'))
 const oldestNode = engines.node.replace('>=', '')
+if (process.versions.node.localeCompare(oldestNode, 'en', { numeric: true }) < 0) {
+  console.error(
+    `quorate: Node ${oldestNode} or newer is needed, this is ${process.versions.node}: install a newer Node`,
+  )
+  process.exit(1)
+}
 const [option, executable = 'dist/quorate.cjs'] = process.argv.slice(2)
 const isWhole = option !== '--executable'
 const outdir = dirname(executable)
 
 const { resolve } = createRequire(import.meta.url)
 const { build, transform } = await import('esbuild').catch(endWithoutTools)
+const { readBuild } = await import('../src/server/main/read-build.ts')
 
 const lazyModules = Object.fromEntries(Object.keys(imports).map((name) => [name.slice(1), resolve(name)]))
 const { embedded, lmdb, s3, croner, re2js, ...ownModules } = lazyModules
@@ -62,9 +68,8 @@ const forSources = {
   external: ['yaml', '@opentelemetry/api', ...Object.values(lazyFiles)],
   define: {
     'import.meta.filename': '__filename',
-    QUORATE_BUILD: JSON.stringify(JSON.stringify(await readOwnBuild())),
+    QUORATE_BUILD: JSON.stringify(JSON.stringify(readBuild(process.cwd()))),
   },
-  inject: ['tools/node-20/inject.mjs'],
 }
 const forBrowsers = {
   bundle: true,
@@ -194,13 +199,6 @@ async function declareTypes() {
   const compile = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json']
   const [status] = await once(spawn(process.execPath, compile, { stdio: 'inherit' }), 'exit')
   process.exitCode = status ?? 1
-}
-
-/** Node 20 cannot import TypeScript, so esbuild removes the types first. */
-async function readOwnBuild() {
-  const { code } = await transform(readFileSync(sources.readBuild, 'utf8'), { loader: 'ts' })
-  const { readBuild } = await import(`data:text/javascript,${encodeURIComponent(code)}`)
-  return readBuild(process.cwd())
 }
 
 function versionCheck() {

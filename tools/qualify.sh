@@ -71,7 +71,7 @@ stage_attacks() { npm test -- test/hostile/; }
 stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
 stage_upgrades() { npm test -- --jobs 1 test/processes/upgrade; }
 stage_released() { TEST_RELEASES=older npm test -- --jobs 1 $(grep -l chosenReleases test/released/*.test.ts); }
-stage_package() { npx node tools/run-tests.ts test/package/; }
+stage_package() { node tools/run-tests.ts test/package/; }
 
 stage_etcd_clients() {
   need_newer_etcd
@@ -107,7 +107,7 @@ stage_backup_s3() {
 
 stage_ageing() {
   need_seaweed
-  npx node test/ageing/main.ts --short
+  node test/ageing/main.ts --short
 }
 
 need_seaweed() {
@@ -217,9 +217,9 @@ stage_quiet_failures() {
 stage_kafka_kill() { npm run suite -- kafka-kill --seconds 40; }
 stage_kafka_packages() { npm run suite -- kafka-packages --megabytes 200; }
 stage_engines() { suite test/clients/engines/main.ts; }
-stage_streams_packages() { npx node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
-stage_kafka_overload() { npx node test/clients/kafka/overload-test.ts; }
-stage_grow() { npx node test/grow/main.ts; }
+stage_streams_packages() { node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
+stage_kafka_overload() { node test/clients/kafka/overload-test.ts; }
+stage_grow() { node test/grow/main.ts; }
 
 # Three processes share the spare time equally. Each runs its minimum of seeds, and more until the file `ended` exists.
 stage_simulation() {
@@ -240,7 +240,7 @@ stage_groups() { npm run bench -- groups; }
 
 stage_system_calls() {
   need_debian nghttp2-client
-  npx node bench/system-calls/main.ts
+  node bench/system-calls/main.ts
 }
 
 stage_models() {
@@ -260,7 +260,7 @@ stage_hangs() { npm run suite -- hangs --seed "$seed"; }
 stage_etcd_compare() {
   need_newer_etcd
   export PATH=$newer_etcd:$PATH
-  npx node tools/compare-with-etcd.ts gateway
+  node tools/compare-with-etcd.ts gateway
   npm run suite -- real-input --start --packages 3000 --random 20 --seed "$seed"
 }
 
@@ -298,7 +298,7 @@ unpack_prometheus() (
 )
 
 need_kafka_javascript() {
-  local node=$(npx node -p 'process.versions.node.split(".")[0]')
+  local node=$(node -p 'process.versions.node.split(".")[0]')
   export KAFKA_JAVASCRIPT=$tools/kafka-javascript-1.11.1-node-$node
   cached "${KAFKA_JAVASCRIPT##*/}" build_kafka_javascript "$node"
 }

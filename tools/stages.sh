@@ -138,7 +138,7 @@ simulate_programs() {
 }
 
 # suite FILE...: tests with real clients, which may leave connections open.
-suite() { npx node --import "$PWD/tools/tests/resolve-sources.ts" --test --test-force-exit "$@"; }
+suite() { node --import "$PWD/tools/tests/resolve-sources.ts" --test --test-force-exit "$@"; }
 
 # ---- the cluster of the README ----
 

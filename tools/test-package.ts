@@ -1,28 +1,17 @@
-// Packs dist/ as it is, installs the tarball into a new project, and runs the tests of the public API against it, on this Node
-// and on the oldest supported one. Of the slow tests, those in `test` run, which have the examples. Arguments are parts of
-// paths: all tests of these files run.
+// Packs dist/ as it is, installs the tarball into a new project, and runs the tests of the public API against it. Of the slow
+// tests, those in `test` run, which have the examples. Arguments are parts of paths: all tests of these files run.
 import { type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, delimiter, dirname, join, relative, resolve } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { build, type Plugin } from 'esbuild'
 import { entries, isPackageTest } from './tests/package-tests.ts'
 
 const timeoutMs = 900_000
 
-const { name, version, engines } = JSON.parse(readFileSync('package.json', 'utf8'))
-const oldestVersion = `${engines.node.replace('>=', '')}.0`
+const { name, version } = JSON.parse(readFileSync('package.json', 'utf8'))
 const parts = process.argv.slice(2)
 const paths = globSync('{src,test}/**/*.test.ts')
   .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
@@ -35,34 +24,20 @@ const project = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
 process.on('exit', () => rmSync(project, { recursive: true, force: true }))
 const installed = join(project, 'node_modules', name)
 
-const [oldestNode, bundles] = await Promise.all([
-  installOldestNode(),
+const [bundles] = await Promise.all([
   bundleTests(),
   npm(['pack', '--ignore-scripts', '--pack-destination', project]),
 ])
 writeFileSync(join(project, 'package.json'), '{ "private": true }')
 await npm(['install', '--engine-strict', '--ignore-scripts', `./${name}-${version}.tgz`], {
   cwd: project,
-  env: { ...process.env, PATH: `${dirname(oldestNode)}${delimiter}${process.env.PATH}` },
 })
-const runs = [process.execPath, oldestNode].flatMap((node) => bundles.map((bundle) => passes(node, bundle)))
-const passed = await Promise.all(runs)
+const passed = await Promise.all(bundles.map(passes))
 process.exitCode = passed.includes(false) ? 1 : 0
 
-/** Returns the path of the executable. */
-async function installOldestNode(): Promise<string> {
-  const folder = resolve(`.cache/node-${oldestVersion}`)
-  const node = join(folder, 'node_modules/node/bin/node')
-  if (existsSync(node)) return node
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(join(folder, 'package.json'), '{ "private": true, "allowScripts": { "node": true } }')
-  await npm(['install', `node@${oldestVersion}`], { cwd: folder })
-  return node
-}
-
 /**
- * Returns one program for the tests in `src` and one for those in `test`, because the oldest Node neither runs TypeScript nor
- * shares a process between test files. Their helpers come from the sources, and the entries from the installed package.
+ * Returns one program for the tests in `src` and one for those in `test`. Their helpers come from the sources, and the entries
+ * from the installed package.
  */
 async function bundleTests(): Promise<string[]> {
   const outdir = join(project, 'tests')
@@ -90,10 +65,9 @@ async function bundleTests(): Promise<string[]> {
     packages: 'external',
     platform: 'node',
     format: 'esm',
-    target: `node${oldestVersion}`,
+    target: `node${process.versions.node}`,
     // A test file exports nothing, so `sideEffects` of package.json would let esbuild leave it out.
     ignoreAnnotations: true,
-    inject: ['tools/node-20/inject.mjs'],
     plugins: [installedEntries],
     sourcemap: true,
     logLevel: 'warning',
@@ -102,7 +76,7 @@ async function bundleTests(): Promise<string[]> {
 }
 
 /** Prints the report when it is complete, so that those of the runs do not mix. */
-async function passes(node: string, bundle: string): Promise<boolean> {
+async function passes(bundle: string): Promise<boolean> {
   const folder = basename(bundle, '.mjs')
   const env = {
     ...((parts.length > 0 || folder === 'test') && { TEST_SLOW: '1' }),
@@ -111,11 +85,8 @@ async function passes(node: string, bundle: string): Promise<boolean> {
     TEST_PROGRAM: join(installed, 'dist/quorate.cjs'),
   }
   const options = ['--enable-source-maps', '--test', '--test-reporter=spec', `--test-timeout=${timeoutMs}`]
-  const { code, output } = await run(node, [...options, bundle], { env })
-  const nodeVersion = node === oldestNode ? oldestVersion : process.versions.node
-  console.log(
-    `${output}${code === 0 ? 'ℹ passed' : '✖ failed'}: the tests in ${folder} on Node ${nodeVersion}`,
-  )
+  const { code, output } = await run(process.execPath, [...options, bundle], { env })
+  console.log(`${output}${code === 0 ? 'ℹ passed' : '✖ failed'}: the tests in ${folder}`)
   return code === 0
 }
 

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import {
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -14,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import test, { after } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { buildSync } from 'esbuild'
@@ -24,7 +23,6 @@ import { isLeftOut } from '../support/slow.ts'
 
 const root = resolve(import.meta.dirname, '../..')
 const executable = 'node_modules/.bin/quorate'
-const oldestNode = '20.19.0'
 const work = mkdtempSync(join(tmpdir(), 'quorate-package-'))
 after(() => rmSync(work, { recursive: true, force: true }))
 
@@ -139,11 +137,12 @@ test('the package works from a tarball without install scripts', async (t) => {
   const project = createProject('tarball')
   install(project, packed(), '--ignore-scripts')
   run(project, process.execPath, 'use.mjs')
+  run(project, process.execPath, 'globals.mjs')
   assert.equal(run(project, process.execPath, 'count.mjs'), 'quorate/dist/index.cjs\n')
   assert.equal(installedCommit(project)?.replace(/-dirty$/, ''), headOf(root))
   checkDependencies(project)
   compile(project)
-  await serve(project)
+  await serve(project, (flags) => useCommands(project, flags))
 })
 
 test('the client works in a bundle of esbuild or webpack, as CommonJS and as an ES module', async (t) => {
@@ -173,7 +172,7 @@ test('the client works in a bundle of esbuild or webpack, as CommonJS and as an 
     `--output-path=${bundles}`,
     '--output-filename=webpack.cjs',
   )
-  await serve(project, process.execPath, ({ keys }) => {
+  await serve(project, ({ keys }) => {
     for (const name of ['esbuild.cjs', 'esbuild.mjs', 'webpack.cjs'])
       assert.equal(run(bundles, process.execPath, name, keys), 'hello\n', name)
   })
@@ -187,38 +186,11 @@ test('the package is built during installation from a git URL', (t) => {
   assert.equal(installedCommit(project), headOf(root))
 })
 
-for (const source of ['a tarball', 'a git URL']) {
-  test(`on Node ${oldestNode}, the package from ${source} installs and works`, async (t) => {
-    if (isLeftOut(t)) return
-    const from = source === 'a tarball' ? packed() : `git+${pathToFileURL(root)}`
-    const project = createProject(`old-${source.split(' ')[1]}`)
-    const node = installOldestNode()
-    const { PATH } = process.env
-    process.env.PATH = `${dirname(node)}${delimiter}${PATH}`
-    t.after(() => Object.assign(process.env, { PATH }))
-    assert.equal(run(project, 'node', '--version'), `v${oldestNode}\n`)
-    install(project, from)
-    run(project, node, 'use.mjs')
-    run(project, node, 'globals.mjs')
-    await serve(project, node, (flags) => useCommands(project, node, flags))
-  })
-}
-
-test('the oldest Node and this one have the private internals that a node uses', (t) => {
+test('this Node has the private internals that a node uses', (t) => {
   if (isLeftOut(t)) return
-  const outfile = join(work, 'node-internals.mjs')
-  const entryPoints = [join(import.meta.dirname, 'node-internals.ts')]
-  buildSync({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm' })
-  for (const node of [installOldestNode(), process.execPath]) {
-    const { status, stderr } = spawnSync(node, [outfile], { encoding: 'utf8', timeout: 60_000 })
-    assert.equal(stderr, '', node)
-    assert.equal(status, 0, node)
-  }
-})
-
-test('the sources use no API that the oldest Node lacks', (t) => {
-  if (isLeftOut(t)) return
-  run(root, process.execPath, 'node_modules/typescript/bin/tsc', '-p', 'tools/node-20')
+  const program = join(import.meta.dirname, 'node-internals.ts')
+  const { status, stderr } = spawnSync(process.execPath, [program], { encoding: 'utf8', timeout: 60_000 })
+  assert.deepEqual([status, stderr], [0, ''])
 })
 
 test('the package works from a folder', (t) => {
@@ -253,9 +225,9 @@ test('with an old Node, the package throws an error with the required version', 
   if (isLeftOut(t)) return
   packed()
   const entry = join(root, 'dist/index.cjs')
-  const pretend = `Object.defineProperty(process.versions, 'node', { value: '20.18.3' }); require('${entry}')`
+  const pretend = `Object.defineProperty(process.versions, 'node', { value: '25.9.0' }); require('${entry}')`
   const { stderr } = spawnSync(process.execPath, ['--eval', pretend], { encoding: 'utf8' })
-  assert.match(stderr, /^Error: quorate needs Node [\d.]+ or newer, this is 20\.18\.3$/m)
+  assert.match(stderr, /^Error: quorate needs Node 26\.1 or newer, this is 25\.9\.0$/m)
 })
 
 /** Creates a project with programs that use the package. */
@@ -278,13 +250,6 @@ function packed(): string {
   assert.ok(name !== undefined, 'npm pack made no tarball')
   tarball = join(work, name)
   return tarball
-}
-
-/** Returns the path of the executable. The npm package `node` has it. */
-function installOldestNode(): string {
-  const project = join(work, 'node')
-  if (!existsSync(project)) install(createProject('node'), `node@${oldestNode}`)
-  return join(project, 'node_modules/node/bin/node')
 }
 
 function install(project: string, from: string, ...options: string[]): void {
@@ -336,18 +301,17 @@ interface ServerFlags {
 }
 
 /** Checks that the installed executable starts and stops. `use` runs in between. */
-async function serve(
-  project: string,
-  node = process.execPath,
-  use?: (flags: ServerFlags) => void,
-): Promise<void> {
+async function serve(project: string, use: (flags: ServerFlags) => void): Promise<void> {
   const [client, kafka] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
   const urls = [
     `--listen-client-urls=http://${client}`,
     `--listen-kafka-urls=${kafka}`,
     '--listen-peer-urls=http://127.0.0.1:0',
   ]
-  const child = spawn(node, [executable, ...urls], { cwd: project, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(process.execPath, [executable, ...urls], {
+    cwd: project,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   const closed = once(child, 'close')
   const ready = Promise.withResolvers<void>()
   let log = ''
@@ -359,20 +323,31 @@ async function serve(
   }
   await Promise.race([ready.promise, closed.then(() => assert.fail(log))])
   try {
-    use?.({ keys: `--endpoints=${client}`, topics: `--brokers=${kafka}` })
+    use({ keys: `--endpoints=${client}`, topics: `--brokers=${kafka}` })
   } finally {
     child.kill('SIGTERM')
   }
   assert.deepEqual(await closed, [0, null], log)
 }
 
-function useCommands(project: string, node: string, { keys, topics }: ServerFlags): void {
-  const quorate = (...args: string[]): string => run(project, node, executable, ...args)
+function useCommands(project: string, { keys, topics }: ServerFlags): void {
+  const quorate = (...args: string[]): string => run(project, process.execPath, executable, ...args)
   quorate('put', 'greeting', 'hello', keys)
   assert.match(quorate('get', 'greeting', keys), /hello/)
   assert.match(quorate('lock', 'door', keys, '--', 'echo', 'inside'), /inside/)
   quorate('topic', 'create', 'orders', topics)
-  run(project, 'sh', '-c', 'echo apples | "$@"', 'sh', node, executable, 'produce', 'orders', topics)
+  run(
+    project,
+    'sh',
+    '-c',
+    'echo apples | "$@"',
+    'sh',
+    process.execPath,
+    executable,
+    'produce',
+    'orders',
+    topics,
+  )
   assert.equal(quorate('consume', 'orders', '--until-end', topics), 'apples\n')
 }
 

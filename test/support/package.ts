@@ -7,8 +7,6 @@ import { pathToFileURL } from 'node:url'
 /** The folder of the installed package. */
 export const installedPackage: string | undefined = process.env.TEST_PACKAGE
 
-export const runsTypeScript: boolean = Boolean(process.features.typescript)
-
 /** What a program in any folder imports for an entry. */
 export function entryUrl(name: 'index' | 'streams'): string {
   const path =
@@ -18,17 +16,12 @@ export function entryUrl(name: 'index' | 'streams'): string {
   return pathToFileURL(path).href
 }
 
-/** Writes a TypeScript program that imports `quorate` for this Node, and returns its file. `stem` has no extension. */
-export async function writeProgram(stem: string, source: string): Promise<string> {
+/** Writes a TypeScript program that imports `quorate`, and returns its file. `stem` has no extension. */
+export function writeProgram(stem: string, source: string): string {
   const program = source
     .replaceAll("'quorate'", `'${entryUrl('index')}'`)
     .replaceAll("'quorate/streams'", `'${entryUrl('streams')}'`)
-  const path = `${stem}.${runsTypeScript ? 'mts' : 'mjs'}`
-  writeFileSync(path, runsTypeScript ? program : await compiled(program))
+  const path = `${stem}.mts`
+  writeFileSync(path, program)
   return path
-}
-
-async function compiled(program: string): Promise<string> {
-  const { transform } = await import('esbuild')
-  return (await transform(program, { loader: 'ts', target: `node${process.versions.node}` })).code
 }

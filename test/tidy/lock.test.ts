@@ -40,8 +40,7 @@ test('the lock has the packages of every platform, with their sums and without a
   }
 })
 
-// npm compares the lock with the Node that installs, but the tools for development run on the Node of `devDependencies`.
-test('no package in the lock warns on a supported Node: delete its engines there if it is a tool for development', () => {
+test('no package in the lock warns on a supported Node', () => {
   const [oldestMajor = 0, oldestMinor = 0] = lowestOf(root.engines?.node ?? '')
   assert.ok(oldestMajor > 0)
   for (const [path, { engines: { node = '*' } = {} }] of Object.entries(installed)) {

@@ -129,7 +129,7 @@ export class RegistryClient {
     if (definition === undefined) return undefined
     const source = await this.#requests.resolve(definition)
     const length = [source, ...(source.imports ?? [])].reduce((sum, { text }) => sum + text.length, 0)
-    const entry = { source, length: Math.max(length, entryLengthMin), decoders: new WeakMap() }
+    const entry: Entry = { source, length: Math.max(length, entryLengthMin), decoders: new WeakMap() }
     this.#cachedLength += entry.length
     for (const [oldest, evicted] of this.#entries) {
       if (this.#cachedLength <= cachedLengthMax) break

@@ -1,4 +1,3 @@
-// tools/build.mjs runs this file on its own, so it may import values only from Node.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

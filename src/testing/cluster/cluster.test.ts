@@ -235,7 +235,6 @@ test('a cluster that closes during a restore or a restart does not start again',
 
 test('other clients take the addresses as they are', async (t) => {
   if (isLeftOut(t)) return
-  if (!('withResolvers' in Promise)) return t.skip('@platformatic/kafka needs Node 22')
   const cluster = await start(t, { nodes: 3 })
   const etcd = new Etcd3({ hosts: cluster.endpoints })
   await etcd.put('a').value('1')
