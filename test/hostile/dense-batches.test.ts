@@ -176,7 +176,7 @@ test('readers of a node have one large batch at a time, until each leaves it in 
     },
     unzstd: unused,
     gzip: unused,
-    zstd: undefined,
+    zstd: unused,
     yieldTurn: unused,
   })
   const outcomes: string[] = []

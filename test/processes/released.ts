@@ -2,7 +2,7 @@
 // work with the nodes and programs of the previous release.
 import { execFileSync } from 'node:child_process'
 import { hash, randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
@@ -120,6 +120,14 @@ function extract({ commit }: Release, tree: string): void {
   execFileSync('tar', ['-x', '-f', archive, '-C', tree])
   rmSync(archive)
   symlinkSync(join(presentTree, 'node_modules'), join(tree, 'node_modules'))
+  dropZstdLibrary(tree)
+}
+
+/** Releases import a library that is not installed here. They call it only on a Node without zstd. */
+function dropZstdLibrary(tree: string): void {
+  const path = join(tree, 'src/server/main/record-zstd.ts')
+  if (!existsSync(path)) return
+  writeFileSync(path, readFileSync(path, 'utf8').replace("import { ZSTDDecoder } from 'zstddec'\n", ''))
 }
 
 /** Returns the path of the release's executable. It is one file, which starts several times faster than the sources. */

@@ -28,7 +28,7 @@ export interface RecordCompression {
    * its records while it waits for a client. Records above `expandedBytesMax` are `request-too-large`.
    */
   borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords>
-  /** Falls back to gzip, which every consumer knows. */
+  /** Records that are too large for LZ4 or Snappy get gzip, which every consumer knows. */
   compress(
     codec: number,
     records: Uint8Array,
@@ -40,8 +40,7 @@ interface Platform {
   gunzip(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>
   unzstd(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined>
   gzip(records: Uint8Array): Promise<Uint8Array>
-  /** Undefined: this platform can only decompress zstd. */
-  readonly zstd: ((records: Uint8Array) => Promise<Uint8Array>) | undefined
+  zstd(records: Uint8Array): Promise<Uint8Array>
   yieldTurn(): Promise<void>
 }
 
@@ -81,7 +80,7 @@ export function createRecordCompression(platform: Platform): RecordCompression {
       const isSmall = records.length <= directBytesMax
       if (codec === lz4 && isSmall) return { codec, bytes: compressLz4(records) }
       if (codec === snappy && isSmall) return { codec, bytes: compressSnappy(records) }
-      if (codec === zstd && platform.zstd !== undefined) return { codec, bytes: await platform.zstd(records) }
+      if (codec === zstd) return { codec, bytes: await platform.zstd(records) }
       return { codec: gzip, bytes: await platform.gzip(records) }
     },
   }

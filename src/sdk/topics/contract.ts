@@ -36,7 +36,7 @@ export interface TopicOptions<Value> {
   readonly schema?: boolean | SchemaOptions | undefined
   /** For `encodeKey` and `decodeKey`. */
   readonly keySchema?: boolean | SchemaOptions | undefined
-  /** Of the batches that this program sends. Default: none. Before Node 22.15, `zstd` sends gzip. */
+  /** Of the batches that this program sends. Default: none. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   /** A record is retried for this long. Default: 60 seconds. */
   readonly deliveryTimeoutMs?: number | undefined

@@ -16,7 +16,7 @@ import {
   decompressSnappy,
 } from '../../kafka/compression/index.ts'
 import { recordCompression } from './record-compression.ts'
-import { libraryZstd, nativeZstd, unzstd } from './record-zstd.ts'
+import { unzstd } from './record-zstd.ts'
 
 const { decompress, expand, compress } = recordCompression
 
@@ -128,16 +128,13 @@ test('Snappy is read plain and in the blocks of Java, and must have the size tha
     await assert.rejects(read(wrong), { code: 'frame-malformed' })
 })
 
-for (const [name, expandFrame] of Object.entries({ 'node:zlib': nativeZstd, 'the library': libraryZstd })) {
-  test(`zstd from ${name} reads all frames within one limit, and refuses damaged ones`, async () => {
-    const [first, second] = ['one '.repeat(50_000), 'two'.repeat(100)]
-    const skippable = bytesFromHex('522a4d18020000000102')
-    const frames = concatBytes([zstdCompressSync(first), skippable, zstdCompressSync(second)])
-    const size = first.length + second.length
-    assert.equal(latin1FromBytes((await unzstd(frames, size, expandFrame)) ?? assert.fail()), first + second)
-    for (const bytesMax of [size - 1, first.length, 10])
-      assert.equal(await unzstd(frames, bytesMax, expandFrame), undefined)
-    await assert.rejects(unzstd(frames.subarray(0, -1), 1e6, expandFrame))
-    await assert.rejects(unzstd(frames.with(-1, 0), 1e6, expandFrame))
-  })
-}
+test('zstd reads all frames within one limit, and refuses damaged ones', async () => {
+  const [first, second] = ['one '.repeat(50_000), 'two'.repeat(100)]
+  const skippable = bytesFromHex('522a4d18020000000102')
+  const frames = concatBytes([zstdCompressSync(first), skippable, zstdCompressSync(second)])
+  const size = first.length + second.length
+  assert.equal(latin1FromBytes((await unzstd(frames, size)) ?? assert.fail()), first + second)
+  for (const bytesMax of [size - 1, first.length, 10]) assert.equal(await unzstd(frames, bytesMax), undefined)
+  await assert.rejects(unzstd(frames.subarray(0, -1), 1e6))
+  await assert.rejects(unzstd(frames.with(-1, 0), 1e6))
+})

@@ -3,7 +3,7 @@ import { promisify } from 'node:util'
 import zlib from 'node:zlib'
 import { createRecordCompression, type RecordCompression } from '../../kafka/compression/index.ts'
 import { expandWithZlib } from './record-zlib.ts'
-import { hasNativeZstd, unzstd } from './record-zstd.ts'
+import { unzstd } from './record-zstd.ts'
 
 /** All codecs of Kafka, with gzip and zstd from Node. */
 export const recordCompression: RecordCompression = createRecordCompression({
@@ -11,6 +11,6 @@ export const recordCompression: RecordCompression = createRecordCompression({
     expandWithZlib({ direct: zlib.gunzipSync, createStream: zlib.createGunzip }, bytes, bytesMax),
   unzstd,
   gzip: promisify(zlib.gzip),
-  zstd: hasNativeZstd ? promisify(zlib.zstdCompress) : undefined,
+  zstd: promisify(zlib.zstdCompress),
   yieldTurn: setImmediate,
 })

@@ -1,6 +1,6 @@
 /**
- * Decompresses zstd with node:zlib or, where Node lacks it, with a library. node:zlib stops after the first frame
- * and accepts one that is cut short, so the frames are found here.
+ * Decompresses zstd with node:zlib. Early releases of Node 26 stop after the first frame, and none limits the number of
+ * blocks, so the frames are found here.
  *
  * Frame: u32 magic | u8 descriptor | [u8 window] | [dictionary id] | [content size] | blocks | [u32 checksum]
  * Block: u24 (1 bit: last, 2 bits: type, 21 bits: size) | content
@@ -10,58 +10,25 @@
  */
 import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { ZSTDDecoder } from 'zstddec'
 import { ByteReader, QuorateError } from '../../base/util/index.ts'
 import { expandWithZlib, joinInTurns } from './record-zlib.ts'
 
 const frameMagic = 0xfd2fb528
 /** The lowest four bits may have any value. */
 const skippableMagic = 0x184d2a5
-const blockType = { repeated: 1, compressed: 2 } as const
+const repeatedBlockType = 1
 const blockBytesMax = 128 * 1024
 /** Far more than any producer makes for 128 MiB. Each block costs time, even an empty one. */
 const blockCountMax = 100_000
-
-/** Node has it from 22.15 and 23.8 on. */
-export const hasNativeZstd: boolean = typeof zlib.zstdDecompress === 'function'
-
-interface Frame {
-  readonly bytes: Uint8Array
-  /** Its output is no larger. */
-  readonly sizeMax: number
-}
-
-/** Undefined: the output would have more than `bytesMax` bytes. */
-type ExpandFrame = (frame: Frame, bytesMax: number) => Promise<Uint8Array | undefined>
-
-export const nativeZstd: ExpandFrame = ({ bytes }, bytesMax) =>
-  expandWithZlib(
-    { direct: zlib.zstdDecompressSync, createStream: zlib.createZstdDecompress },
-    bytes,
-    bytesMax,
-  )
-
-export const libraryZstd: ExpandFrame = async ({ bytes, sizeMax }, bytesMax) => {
-  const decoder = new ZSTDDecoder()
-  await decoder.init()
-  // The library reports no errors: a frame that is damaged or does not fit has no output.
-  const output = decoder.decode(bytes, Math.min(sizeMax, bytesMax) + 1)
-  if (output.length > bytesMax || (output.length === 0 && sizeMax > bytesMax)) return undefined
-  if (output.length === 0 && sizeMax > 0) throw malformed('a zstd frame is damaged')
-  return output
-}
+const zstd = { direct: zlib.zstdDecompressSync, createStream: zlib.createZstdDecompress }
 
 /** The content of all frames. Undefined: it has more than `bytesMax` bytes. */
-export async function unzstd(
-  bytes: Uint8Array,
-  bytesMax: number,
-  expandFrame: ExpandFrame = hasNativeZstd ? nativeZstd : libraryZstd,
-): Promise<Uint8Array | undefined> {
+export async function unzstd(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
   const parts: Uint8Array[] = []
   let bytesLeft = bytesMax
   for (const frame of framesOf(bytes)) {
     if (parts.length > 0) await setImmediate()
-    const part = await expandFrame(frame, bytesLeft)
+    const part = await expandWithZlib(zstd, frame, bytesLeft)
     if (part === undefined || part.length > bytesLeft) return undefined
     // A small output of node:zlib is a view of a much larger buffer.
     parts.push(parts.length > 0 && part.length < blockBytesMax ? new Uint8Array(part) : part)
@@ -71,7 +38,7 @@ export async function unzstd(
 }
 
 /** The frames that have content. Error: `frame-malformed`. */
-export function* framesOf(bytes: Uint8Array): Generator<Frame, void, void> {
+export function* framesOf(bytes: Uint8Array): Generator<Uint8Array, void, void> {
   const reader = new ByteReader(bytes)
   let blockCount = 0
   const countBlock = (): void => {
@@ -88,16 +55,14 @@ export function* framesOf(bytes: Uint8Array): Generator<Frame, void, void> {
     if (magic !== frameMagic) throw malformed('they are no zstd frame')
     const descriptor = reader.u8()
     reader.raw(headerBytesAfter(descriptor))
-    let sizeMax = 0
     for (let isLast = false; !isLast; countBlock()) {
       const head = reader.u16() | (reader.u8() << 16)
       const type = (head >> 1) & 3
       isLast = (head & 1) === 1
-      reader.raw(type === blockType.repeated ? 1 : head >> 3)
-      sizeMax += type === blockType.compressed ? blockBytesMax : head >> 3
+      reader.raw(type === repeatedBlockType ? 1 : head >> 3)
     }
     if ((descriptor & 4) !== 0) reader.u32()
-    yield { bytes: bytes.subarray(start, reader.position), sizeMax }
+    yield bytes.subarray(start, reader.position)
   }
 }
 
