@@ -217,7 +217,6 @@ test('at three nodes of Quorate', async (t) => {
       await run(inner, 'none.js --workers 3').ends(2, /^quorate: none.js exports no programs: [^\n]*\n$/)
       await run(inner, 'two.js').ends(2, /exports 2 programs/)
       await run(inner, 'broken.js').ends(2, /cannot be loaded: Error: no settings\n.*broken.js:1/)
-      await run(inner, 'words.ts', ['--no-experimental-strip-types']).ends(2, /does not run TypeScript/)
       await run(inner, 'words.ts --from yesterday').ends(2, /needs a name \(--job\) or an end \(--until\)/)
       await run(inner, 'words.ts --until 2026-02-30').ends(2, /must be yesterday, today, a day/)
       await run(inner, 'dying.cjs --restarts 2').ends(

@@ -11,6 +11,7 @@ import {
   readdir,
   rename,
   rm,
+  type StatsFs,
   stat,
   statfs,
   unlink,
@@ -20,7 +21,7 @@ import {
 import { dirname, resolve } from 'node:path'
 import type { Disk, DiskFile, OpenOptions } from '../io/index.ts'
 import { assert, QuorateError } from '../util/index.ts'
-import { availableBytes, type FileSystemFacts } from './file-system.ts'
+import { availableBytes } from './file-system.ts'
 
 /** Zeros are written in parts of this size. So a write of the log waits for one part, not for a whole segment. */
 const preallocatePieceBytes = 1024 * 1024
@@ -62,7 +63,7 @@ export function createNodeDisk(): Disk {
     },
     syncDirectory,
     async freeBytes(path) {
-      return availableBytes(await call<FileSystemFacts>('statfs', path, (done) => statfs(path, done)))
+      return availableBytes(await call<StatsFs>('statfs', path, (done) => statfs(path, done)))
     },
   }
 }

@@ -1,24 +1,8 @@
-/**
- * The result of statfs(2). Node 22 lacks `frsize`, so there the unit of the block counts is unknown if it differs from `bsize`.
- */
-export interface FileSystemFacts {
-  /** The magic number of the file system on Linux. Meaningless elsewhere. */
-  readonly type: number
-  /** Best size of a transfer. */
-  readonly bsize: number
-  /** Unit of the block counts. */
-  readonly frsize?: number
-  readonly bavail: number
-}
+import type { StatsFs } from 'node:fs'
 
-const fuse = 0x65735546
-/** The likely unit on FUSE without `frsize`. Docker Desktop has blocks of 4 KiB and transfers of 1 MiB and more. */
-const fuseBlockBytes = 4096
-
-/** Free space in bytes. If the unit is unknown, the result is rather too low than too high. */
-export function availableBytes({ type, bsize, frsize, bavail }: FileSystemFacts): number {
-  const unknown = type === fuse ? Math.min(bsize, fuseBlockBytes) : bsize
-  return bavail * (frsize ?? unknown)
+/** Free space in bytes. Blocks have the size `frsize`. `bsize` is that of a transfer, which is 1 MiB in Docker Desktop. */
+export function availableBytes({ frsize, bavail }: Pick<StatsFs, 'frsize' | 'bavail'>): number {
+  return bavail * frsize
 }
 
 /** Source: statfs(2) and linux/magic.h. */
@@ -42,6 +26,6 @@ const localTypes: ReadonlySet<number> = new Set([
  * for network file systems, for FUSE (its files can be on another machine, or on the host of a virtual one), and on all systems
  * except Linux.
  */
-export function isLocalFileSystem({ type }: Pick<FileSystemFacts, 'type'>, platform: string): boolean {
+export function isLocalFileSystem({ type }: Pick<StatsFs, 'type'>, platform: string): boolean {
   return platform === 'linux' && localTypes.has(type)
 }

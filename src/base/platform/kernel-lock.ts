@@ -20,12 +20,11 @@ const begin = 'PRAGMA journal_mode=MEMORY; BEGIN EXCLUSIVE'
 /** SQLITE_BUSY: another process has the lock. */
 const busy = 5
 
-/** Returns `taken` if another process has the lock, and `unavailable` if Node or the file system has no such locks. */
+/** Returns `taken` if another process has the lock, and `unavailable` if the file system has no such locks. */
 export function takeKernelLock(path: string): KernelLock | 'taken' | 'unavailable' {
   let database: DatabaseSync | undefined
   try {
-    const sqlite = loadSqlite()
-    if (sqlite === undefined) return 'unavailable'
+    const sqlite = process.getBuiltinModule('node:sqlite')
     database = new sqlite.DatabaseSync(path)
     database.exec(begin)
   } catch (error) {
@@ -49,19 +48,6 @@ export function takeKernelLock(path: string): KernelLock | 'taken' | 'unavailabl
       }
     },
     release: () => held.close(),
-  }
-}
-
-/**
- * Loads SQLite on first use. Undefined before Node 22.13. Hides the warning that it is experimental: users cannot act on it.
- */
-function loadSqlite(): typeof import('node:sqlite') | undefined {
-  const { emitWarning } = process
-  process.emitWarning = () => undefined
-  try {
-    return process.getBuiltinModule('node:sqlite') as typeof import('node:sqlite') | undefined
-  } finally {
-    process.emitWarning = emitWarning
   }
 }
 

@@ -297,8 +297,7 @@ export function checkTlsSettings(settings: TlsSettings): void {
 function clientContextOf(settings: TlsSettings): SecureContext {
   const { clientPair, servers } = settings
   const tls = process.getBuiltinModule('node:tls')
-  // Before 22.15, Node cannot list the authorities of the system, and uses its own.
-  const ca = servers && (servers.authorities ?? tls.getCACertificates?.('system'))
+  const ca = servers && (servers.authorities ?? tls.getCACertificates('system'))
   return tls.createSecureContext({
     ...contextOf({ ...settings, ...clientPair }),
     ...(ca && { ca }),

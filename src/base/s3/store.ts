@@ -34,8 +34,6 @@ export async function openS3Store(url: string, time: Time): Promise<ObjectStore>
 }
 
 async function createClient(sdk: Sdk): Promise<S3Client> {
-  // The warning is about later versions of the client, which users cannot install.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   const { config } = new sdk.S3Client({})
   const client = new sdk.S3Client({
     // AWS's command line reads this variable, but its client for JavaScript does not.

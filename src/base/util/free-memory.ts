@@ -3,8 +3,7 @@
  * never as those of another owner. The caller must hold the only reference, and no read or write may use it.
  *
  * V8 collects its whole heap after every few megabytes of new arrays. So large arrays that are used once are not left to it.
- * Node 20 has no way to free a buffer, so there this does nothing.
  */
 export function freeMemory({ buffer }: ArrayBufferView): void {
-  if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer?.(0)
+  if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0)
 }

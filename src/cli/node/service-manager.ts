@@ -78,12 +78,8 @@ function restartWithSocket(): string {
     // Node aborts when it cannot replace itself, so the script must have worked once.
     const { status, stderr, error } = spawnSync(program, script, { env, encoding: 'utf8', timeout: 10_000 })
     if (error !== undefined) continue
-    if (status === 0) {
-      if ('execve' in process && typeof process.execve === 'function') {
-        process.execve(program, [program, ...script, ...again], env)
-      }
-      return 'Node can replace its process only from version 22.15 on'
-    }
+    // Only Windows lacks `execve`, and it has none of these programs.
+    if (status === 0) process.execve?.(program, [program, ...script, ...again], env)
     problem = `${process.env.NOTIFY_SOCKET}: ${stderr.trim()}`
   }
   return problem

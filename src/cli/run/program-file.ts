@@ -23,7 +23,7 @@ export function checkFile(file: string): void {
 /** The default export of a file, or else its only program. Error `flag-invalid`. */
 export async function loadProgram(file: string): Promise<Program> {
   const exported: Record<string, unknown> = await import(pathToFileURL(file).href).catch((cause: unknown) => {
-    throw new QuorateError('flag-invalid', `${file} cannot be loaded: ${reasonOf(cause, file)}`, { cause })
+    throw new QuorateError('flag-invalid', `${file} cannot be loaded: ${reasonOf(cause)}`, { cause })
   })
   // The exports of CommonJS are inside the default export.
   const inner: Record<string, unknown> = Object(exported.default)
@@ -51,12 +51,6 @@ export function libraryOf(file: string): Library {
   }
 }
 
-function reasonOf(error: unknown, file: string): string {
-  if (/\.[cm]?ts$/.test(file) && !Reflect.get(process.features, 'typescript') && isAboutSyntax(error))
-    return `Node ${process.versions.node} does not run TypeScript; use Node 22.18 or newer, or compile the file`
+function reasonOf(error: unknown): string {
   return String(systemCodeOf(error)).startsWith('ERR_') ? messageOf(error) : stackOf(error)
-}
-
-function isAboutSyntax(error: unknown): boolean {
-  return systemCodeOf(error) === 'ERR_UNKNOWN_FILE_EXTENSION' || error instanceof SyntaxError
 }

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { createNodeDatagrams, createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type Codec, readFormat } from '../topics/index.ts'
@@ -23,7 +22,6 @@ export function openChannel<Value>(
     warn,
     ...given,
   }
-  setMaxListeners(0, owner.closing)
   const codec = format as Codec<Value>
   return {
     name,

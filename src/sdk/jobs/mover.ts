@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { sleepUntil } from '../../base/io/index.ts'
 import { assert } from '../../base/util/index.ts'
 import { deleteRecords, findOffsets, type HeldRecord, offsetAt } from '../../kafka/client/index.ts'
@@ -14,7 +13,6 @@ const deliveriesMax = 100
  * worker that holds it is the only one that moves this level.
  */
 export async function moveDelayedJobs(store: JobStore, member: Member, stopping: AbortSignal): Promise<void> {
-  setMaxListeners(0, stopping)
   // A worker that has lost a level can get it back while it still moves a page. It must not read that page again.
   const moving = new Map<number, Promise<void>>()
   while (!stopping.aborted) {

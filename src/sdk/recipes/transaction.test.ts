@@ -83,7 +83,7 @@ test('a retry that hangs holds up the next one only briefly, and a signal ends t
     assert.ok(scheduler.now - startMs < 600)
   }))
 
-test('the reads of a transaction share no signal, whose many listeners would cause a warning', (t) =>
+test('the signal of a transaction reaches each of its reads', (t) =>
   run(async ({ runTransaction }, program) => {
     const { mock } = t.mock.method(program, 'transaction')
     const stop = new AbortController()
@@ -92,9 +92,9 @@ test('the reads of a transaction share no signal, whose many listeners would cau
       runTransaction((keys) => readAll(keys).then(() => stop.abort()), { signal: stop.signal }),
       { code: 'cancelled' },
     )
-    const signals = new Set(mock.calls.map((call) => call.arguments[1]?.signal))
+    const signals = mock.calls.map((call) => call.arguments[1]?.signal)
     assert.deepEqual(
-      [...signals].map((signal) => signal?.aborted),
+      signals.map((signal) => signal?.aborted),
       [true, true, true],
     )
   }))

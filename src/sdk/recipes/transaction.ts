@@ -290,8 +290,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
     if (this.#firstRead !== undefined) await this.#firstRead
     const reading = this.#environment.store.transaction(
       { success: ranges.map((range) => ({ ...range, revision: this.#revision })) },
-      // Each call listens to its signal, and Node 20 warns of more than ten listeners.
-      { signal: AbortSignal.any([this.#signal]) },
+      { signal: this.#signal },
     )
     this.#firstRead ??= reading
     const { results, revision } = await reading

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClockFollower, TestClock } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
@@ -20,7 +19,7 @@ export class WallClock implements TestClock {
   offsetMs = 0
   readonly #followers = new Set<ClockFollower>()
   readonly #catchUpNodes: CatchUpNodes
-  #moved = newController()
+  #moved = new AbortController()
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(catchUpNodes: CatchUpNodes) {
@@ -84,7 +83,7 @@ export class WallClock implements TestClock {
 
   #wakeSleepers(): void {
     const moved = this.#moved
-    this.#moved = newController()
+    this.#moved = new AbortController()
     moved.abort()
   }
 
@@ -103,11 +102,4 @@ export class WallClock implements TestClock {
 function asBusy(error: unknown): { busy: string } {
   if (isQuorateError(error)) return { busy: `a worker has failed: ${error.message}` }
   throw error
-}
-
-/** Each level of each queue waits for it. */
-function newController(): AbortController {
-  const controller = new AbortController()
-  setMaxListeners(0, controller.signal)
-  return controller
 }
