@@ -1,7 +1,7 @@
-// JSON whose numbers keep their digits. `JSON.rawJSON` and the source text in a reviver would do this, but Node 20 has neither.
+// JSON whose numbers keep their digits.
 
-/** Of valid JSON: a string, with the colon that makes it a key, or a number. */
-const literals = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g
+/** Of valid JSON: a string or a number. */
+const literals = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 /** A longer integer is rounded, because the conversion to a bigint takes quadratic time. */
 const longInteger = /^-?\d{16,310}$/
 
@@ -10,17 +10,11 @@ export function isUnsafeInteger(literal: string): boolean {
   return longInteger.test(literal) && !Number.isSafeInteger(Number(literal))
 }
 
-/** Parses valid JSON, and lets `numberOf` read each number. */
+/** Like `JSON.parse`, but lets `numberOf` read each number. */
 export function parseJsonWith(text: string, numberOf: (literal: string) => unknown): unknown {
-  // Each string gets a first letter, by which numbers can travel as strings too.
-  const marked = text.replace(literals, (literal, string?: string, colon?: string) => {
-    if (string === undefined) return `"n${literal}"`
-    return colon === undefined ? `"s${string.slice(1)}` : literal
-  })
-  return JSON.parse(marked, (_, part: unknown) => {
-    if (typeof part !== 'string') return part
-    return part.startsWith('n') ? numberOf(part.slice(1)) : part.slice(1)
-  })
+  return JSON.parse(text, (_, part: unknown, { source }) =>
+    typeof part === 'number' && source !== undefined ? numberOf(source) : part,
+  )
 }
 
 /** Whether this valid JSON has an integer beyond the safe range of numbers. */
@@ -45,13 +39,8 @@ export function looksLikeBigint(number: number): boolean {
 
 /** Like `JSON.stringify`, but a bigint has its digits, and a number of that size an exponent. So both keep their type. */
 export function printExactJson(value: unknown): string {
-  const marked = JSON.stringify(value, (_, part: unknown) => {
-    if (typeof part === 'bigint') return `n${part}`
-    if (typeof part === 'number' && looksLikeBigint(part)) return `n${part.toExponential()}`
-    return typeof part === 'string' || part instanceof String ? `s${part}` : part
-  })
-  return marked.replace(literals, (literal, string?: string, colon?: string) => {
-    if (string === undefined || colon !== undefined) return literal
-    return string[1] === 'n' ? string.slice(2, -1) : `"${string.slice(2)}`
+  return JSON.stringify(value, (_, part: unknown) => {
+    if (typeof part === 'bigint') return JSON.rawJSON(`${part}`)
+    return typeof part === 'number' && looksLikeBigint(part) ? JSON.rawJSON(part.toExponential()) : part
   })
 }

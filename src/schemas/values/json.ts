@@ -18,7 +18,7 @@ export function parseJson(text: string): unknown {
 
 /** Each number becomes a `WrittenNumber`, so no digit is lost. Error: `invalid-argument`. */
 export function parseJsonAsWritten(text: string): unknown {
-  // This refuses invalid JSON, on which `parseJsonWith` could give a wrong value.
+  // This refuses invalid and too deep JSON first, so that the error below is about a number alone.
   parse(text, JSON.parse)
   return parseJsonWith(withoutMark(text), (literal) => {
     const number = WrittenNumber.of(literal)
