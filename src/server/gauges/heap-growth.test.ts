@@ -20,7 +20,7 @@ function growthWith(
 }
 
 function growthOf(sizes: Parameters<typeof growthWith>[1]): number {
-  return growthWith('never', sizes).percent
+  return growthWith('on request', sizes).percent
 }
 
 test('V8 chooses the growth while the heap has room for four times its size', () => {
@@ -31,7 +31,7 @@ test('V8 chooses the growth while the heap has room for four times its size', ()
 
 test('the growth falls as heap and buffers fill the budget, rounded down to steps of 10 %', () => {
   assert.equal(growthOf({ heap: 300 }), 130)
-  assert.equal(growthOf({ heap: 300, buffers: 200 }), 60)
+  assert.equal(growthOf({ heap: 300, buffers: 200 }), 40)
   assert.equal(growthOf({ heap: 550 }), 20)
 })
 
@@ -53,8 +53,8 @@ test('the heap limit of V8 bounds the growth too, and buffers do not count again
 test('a heap of up to 64 MiB with at least as much in buffers gets the highest growth that fits', () => {
   assert.equal(growthOf({ heap: 25, buffers: 25 }), 300)
   assert.equal(growthOf({ heap: 25, buffers: 24 }), leftToV8)
-  assert.equal(growthOf({ heap: 64, buffers: 100 }), 300)
-  assert.equal(growthOf({ heap: 65, buffers: 100 }), leftToV8)
+  assert.equal(growthOf({ heap: 64, buffers: 65 }), 300)
+  assert.equal(growthOf({ heap: 65, buffers: 65 }), leftToV8)
   assert.equal(growthOf({ heap: 25, buffers: 644 }), 120)
 })
 
@@ -78,10 +78,6 @@ test('where V8 counts buffers, their growth must fit too, and they are no reason
 })
 
 test('only the versions of V8 that have the flag are asked', () => {
-  assert.deepEqual(
-    ['11.3.244.8-node.30', '12.4.254.21', '13.6.233.17-node.37', '14.7.1', '14.8.1', '15.0.1'].map(
-      bufferCountingOf,
-    ),
-    ['never', 'never', 'on request', 'on request', 'always', 'always'],
-  )
+  const versions = ['14.6.202.34-node.59', '14.7.1', '14.8.1', '15.0.1']
+  assert.deepEqual(versions.map(bufferCountingOf), ['on request', 'on request', 'always', 'always'])
 })

@@ -9,12 +9,12 @@
  *
  * - A small heap with many buffers gets the highest growth that the budget allows. It is cheap to collect, and its garbage stays
  *   small beside gigabytes of Redis data.
- * - For a larger heap, V8 is told to count all buffers as a part of the heap, where it can. The growth then applies to their sum.
+ * - For a larger heap, V8 is told to count all buffers as a part of the heap. The growth then applies to their sum.
  */
 import { memoryLevels } from '../budget/index.ts'
 
 /** Whether V8 counts all buffers as a part of the heap. */
-export type BufferCounting = 'never' | 'on request' | 'always'
+export type BufferCounting = 'on request' | 'always'
 
 export interface HeapSizes {
   readonly heapBytes: number
@@ -35,11 +35,10 @@ const growthPercent = { min: 10, max: 300, step: 10 }
 const garbageShareMin = 0.01
 const smallHeapBytesMax = 64 * 1024 * 1024
 
-/** `version` is that of V8, such as 13.6.233.17-node.37. */
+/** `version` is that of V8, such as 14.6.202.34-node.59. */
 export function bufferCountingOf(version: string): BufferCounting {
   const [major = 0, minor = 0] = version.split('.').map(Number)
-  const number = 100 * major + minor
-  return number >= 1_408 ? 'always' : number >= 1_306 ? 'on request' : 'never'
+  return 100 * major + minor >= 1_408 ? 'always' : 'on request'
 }
 
 export function heapGrowthOf(sizes: HeapSizes, counting: BufferCounting): HeapGrowth {
@@ -48,7 +47,7 @@ export function heapGrowthOf(sizes: HeapSizes, counting: BufferCounting): HeapGr
   const isSmall = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
   // V8 derives the limit of the sum from that of the heap. Beyond it, one collection would follow the other.
   const isWanted = heapBytes > smallHeapBytesMax && heapBytes + bufferBytes <= heapBytesMax
-  const countsBuffers = counting === 'always' || (counting === 'on request' && isWanted)
+  const countsBuffers = counting === 'always' || isWanted
 
   const grownBytes = countsBuffers ? heapBytes + bufferBytes : heapBytes
   const roomBytes = memoryLevels.collected * budgetBytes - heapBytes - bufferBytes

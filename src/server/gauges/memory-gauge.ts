@@ -39,7 +39,7 @@ const mebibyte = 1024 * 1024
 const usableHeapShare = 0.9
 /** An eager collection finishes a running one in a single pause, which only a small heap can afford. */
 const eagerHeapBytesMax = 256 * mebibyte
-/** Node 24 allows 64 MiB. Two such semi-spaces take the memory of a million keys, and make Redis commands no faster. */
+/** Node 26 allows 32 MiB. Larger semi-spaces cost memory, and make Redis commands no faster. */
 const semiSpaceBytesMax = 16 * mebibyte
 
 /** What this process counts against the budget. */
