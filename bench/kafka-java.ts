@@ -28,7 +28,7 @@ export function kafkaStreamsClassPath(): string {
 
 /** Each artifact is GROUP:NAME:VERSION. Maven fetches the files once. A missing program ends the process. */
 export function mavenClassPath(name: string, artifacts: readonly string[]): string {
-  requireProgram('java', `${name} needs Java 17 or later`)
+  requireProgram('java', `${name} needs Java 25 or later`)
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache')
   const directory = join(cache, 'quorate-bench', name)
   const path = join(directory, 'class-path')

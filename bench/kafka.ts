@@ -29,7 +29,7 @@ const usage = `npm run bench -- kafka [options]
   --rounds 3         of each measurement; the median counts, and the order of the servers changes with each round
   --class-path FILES Kafka and its tools, if Maven shall not fetch them
   --out none         directory for the result with all samples, such as bench/results; "none" stores nothing
-Needs Java 17 and, at the first run, Maven. Prints every sample, and a table in markdown.
+Needs Java 25 and, at the first run, Maven. Prints every sample, and a table in markdown.
 Exit code 1: a server did not start, or an answer was wrong; 2: the options are invalid.`
 
 type Side = { readonly name: string; readonly command: string }

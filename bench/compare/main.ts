@@ -33,7 +33,7 @@ const usage = `npm run bench -- [options]
   --redis DIRECTORY      of redis-server and its tools; default: Redis 8.8 of \`npm run qualify\`, or else those in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
   --parts PARTS          instead, etcd in depth: see --parts all --help
-Needs h2load, Java 17, Maven, and Redis 7.0 or later. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+Needs h2load, Java 25, Maven, and Redis 7.0 or later. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
 KAFKA_VERSION chooses another Kafka than ${kafkaVersion}.
 The servers store their data under TMPDIR, which must be on a disk.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`

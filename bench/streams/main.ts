@@ -28,7 +28,7 @@ const usage = `npm run bench -- streams [options]
   --server bin/quorate
   --out none                directory for the result with all samples, such as bench/results
 Each sample has new processes, and lasts from their first record until a consumer has the last committed result. Memory is their
-peak resident memory, and CPU time is theirs alone. Needs Java 17, Maven and pip, which fetch the others once.
+peak resident memory, and CPU time is theirs alone. Needs Java 25, Maven and Python 3.14. The first run fetches the others.
 Exit code 1: a result differs from that of a plain loop.`
 
 interface Sample {
@@ -87,9 +87,10 @@ function commandOf(name: string): readonly string[] {
     'quorate-bench',
     `quix-${quixVersion}`,
   )
+  // rocksdict, which Quix Streams needs, has no build for Python 3.15. So Python starts here, where `.python-version` is.
   const install = ['-m', 'pip', 'install', '-q', `quixstreams==${quixVersion}`, '--target', target]
-  if (!existsSync(target)) execFileSync('python3', install, { stdio: ['ignore', 2, 2] })
-  return ['env', `PYTHONPATH=${target}`, 'python3', join(here, 'count.py')]
+  if (!existsSync(target)) execFileSync('python3', install, { cwd: here, stdio: ['ignore', 2, 2] })
+  return ['env', '-C', here, `PYTHONPATH=${target}`, 'python3', join(here, 'count.py')]
 }
 
 function peakResidentBytes(pid: number): number {

@@ -25,7 +25,7 @@ const traceBytes = 1 << 20
 export function buildInterposer(directory: string): string {
   const library = join(directory, 'interpose.so')
   const source = join(import.meta.dirname, 'interpose.c')
-  const built = spawnSync('cc', ['-O1', '-shared', '-fPIC', '-o', library, source, '-ldl'], {
+  const built = spawnSync('cc', ['-std=c23', '-O1', '-shared', '-fPIC', '-o', library, source, '-ldl'], {
     encoding: 'utf8',
   })
   if (built.status !== 0) throw new Error(`cc interpose.c: ${built.stderr || built.error?.message}`)
