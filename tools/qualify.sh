@@ -76,12 +76,12 @@ stage_package() { node tools/run-tests.ts test/package/; }
 stage_etcd_clients() {
   need_newer_etcd
   # Patroni wants a driver for PostgreSQL, which no claim uses.
-  cached patroni-4.1.5 pip install -q --root-user-action=ignore 'patroni[etcd3]==4.1.5' psycopg2-binary --target
+  cached patroni-4.1.6 pip install -q --root-user-action=ignore 'patroni[etcd3]==4.1.6' psycopg2-binary --target
   start_cluster
   export QUORATE_ENDPOINTS=$endpoints
   PATH=$newer_etcd:$PATH QUORATE_CLIENTS=etcdctl suite test/clients/acceptance.ts
   QUORATE_CLIENTS=rangestream suite test/clients/acceptance.ts
-  PYTHONPATH=$tools/patroni-4.1.5 QUORATE_CLIENTS=patroni suite test/clients/acceptance.ts
+  PYTHONPATH=$tools/patroni-4.1.6 QUORATE_CLIENTS=patroni suite test/clients/acceptance.ts
   QUORATE_CLIENTS=jetcd suite test/clients/acceptance.ts
 }
 
@@ -165,8 +165,8 @@ stage_redis_sentinel() { suite_with_job_queues test/clients/redis/sentinel.ts; }
 suite_with_job_queues() {
   need_redis
   need_debian ruby-sidekiq
-  cached celery-5.7.0-rq-3.1.0-django-5.2.20 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==5.2.20 --target
-  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 suite "$1"
+  cached celery-5.7.0-rq-3.1.0-django-6.1.4 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==6.1.4 --target
+  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-6.1.4 suite "$1"
 }
 
 stage_redis_failover() {
@@ -184,7 +184,7 @@ stage_oidc() {
 
 need_confluent_python() {
   cached confluent-kafka-2.16.2 pip install -q --root-user-action=ignore \
-    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2' grpcio-tools==1.86.0 --target
+    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2' grpcio-tools==1.86.1 --target
   export PYTHONPATH=$tools/confluent-kafka-2.16.2
 }
 

@@ -45,7 +45,7 @@ interface Input {
   readonly expected: readonly string[]
 }
 
-const quixVersion = '3.28.1'
+const quixVersion = '3.28.2'
 const partitions = 6
 const windowMs = 60_000
 const deadlineMs = 600_000

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { proveAll, type Report } from './report.ts'
 
-const module = 'module rangestream\ngo 1.27\nrequire go.etcd.io/etcd/client/v3 v3.7.1\n'
+const module = 'module rangestream\ngo 1.27\nrequire go.etcd.io/etcd/client/v3 v3.7.5\n'
 const deadlineMs = 60_000
 const run = promisify(execFile)
 

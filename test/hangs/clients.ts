@@ -108,7 +108,7 @@ export const clients: readonly Client[] = [
       copyFileSync(join(programs, 'etcd.go'), join(directory, 'main.go'))
       writeFileSync(
         join(directory, 'go.mod'),
-        'module hangs\ngo 1.27\nrequire go.etcd.io/etcd/client/v3 v3.7.1\n',
+        'module hangs\ngo 1.27\nrequire go.etcd.io/etcd/client/v3 v3.7.5\n',
       )
       execFileSync('go', ['build', '-mod=mod', '-o', 'client', '.'], { cwd: directory })
       return [join(directory, 'client')]

@@ -42,7 +42,7 @@ const libraries: readonly Library[] = [
     usesBlockingPop: true,
   },
 ]
-const goModule = 'module sentinel\ngo 1.27\nrequire github.com/redis/go-redis/v9 v9.24.0\n'
+const goModule = 'module sentinel\ngo 1.27\nrequire github.com/redis/go-redis/v9 v9.24.1\n'
 const deadlineMs = 90_000
 const run = promisify(execFile)
 
