@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/util/index.ts'
 
 /**
  * The layout of a store file on 64-bit machines, all little-endian: MDB_page, MDB_meta, MDB_db, MDB_node and MDB_ovpage in mdb.c
- * of lmdb 3.5.6. Tests compare it with files that the library wrote.
+ * of lmdb 3.5.12. Tests compare it with files that the library wrote.
  *
  *   page = u64 number | u64 transaction | u16 zero | u16 kind | u16 places end | u16 nodes begin | u16 place* | nodes
  *   root = page header | u32 magic | u32 version | u64 zero | u64 map size | free pages | main tree | u64 last page |
