@@ -56,7 +56,7 @@ async function windowOf({ cluster }: WholeNode, path: Path): Promise<Window> {
     return processorMs() - beforeMs
   }
   let count = 250
-  for (let longCount = 0; longCount < 2; ) {
+  for (let longCount = 0; longCount < 2;) {
     if ((await usedMs(count)) < windowMsMin) count *= 2
     else longCount++
   }

@@ -105,7 +105,7 @@ export class Fields {
   }
 
   *#showInSteps(parts: FieldParts, out: ReplySink): Steps<void> {
-    for (let rank = 0, sizeMax = out.size + shownBytesMax; rank < this.count && !isTooLarge(out); ) {
+    for (let rank = 0, sizeMax = out.size + shownBytesMax; rank < this.count && !isTooLarge(out);) {
       const piece = this.#tree.itemsFrom(rank)
       for (; piece.index < piece.count; piece.index++, rank++) showItem(piece, parts, out)
       if (out.size < sizeMax) continue
@@ -137,7 +137,7 @@ export class Fields {
     const { count } = this
     const pieces: PieceItems[] = []
     ranksByHash.fill(0)
-    for (let rank = 0; rank < count; ) {
+    for (let rank = 0; rank < count;) {
       const piece = this.#tree.itemsFrom(rank)
       for (; piece.index < piece.count; piece.index++, rank++) {
         const hash = piece.weight()
