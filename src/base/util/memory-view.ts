@@ -6,7 +6,7 @@ export interface MemoryView {
 
 const wordSize = 4
 /** Up to this size, a loop over words is faster than the view that a native copy needs. */
-const wordsSizeMax = 160
+const wordsSizeMax = 256
 
 export function allocateView(size: number): MemoryView {
   const buffer = new ArrayBuffer(size)
@@ -25,8 +25,15 @@ export function copyBetween(from: MemoryView, first: number, to: MemoryView, at:
     for (let i = 0; i < size; i++) target.setUint8(at + i, source.getUint8(first + i))
     return
   }
-  // The last word may overlap the one before.
+  if (size >= 2 * wordSize) {
+    // Optimized code makes no bigint for these. The last word may overlap the one before.
+    const last = size - 2 * wordSize
+    for (let i = 0; i < last; i += 2 * wordSize)
+      target.setBigInt64(at + i, source.getBigInt64(first + i, true), true)
+    target.setBigInt64(at + last, source.getBigInt64(first + last, true), true)
+    return
+  }
   const last = size - wordSize
-  for (let i = 0; i < last; i += wordSize) target.setInt32(at + i, source.getInt32(first + i, true), true)
+  target.setInt32(at, source.getInt32(first, true), true)
   target.setInt32(at + last, source.getInt32(first + last, true), true)
 }

@@ -1,7 +1,7 @@
 import type { Batch } from '../../redis/server/index.ts'
 
-/** So many keys stay in the CPU cache until their commands run. */
-const keyCountMax = 256
+/** The list is made in one step. */
+const keyCountMax = 2_048
 
 /** Returns the keys that these batches will probably look up first, in their order. Only the speed depends on it. */
 export function firstKeysOf(batches: readonly Batch[]): readonly string[] {
