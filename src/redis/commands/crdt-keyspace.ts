@@ -413,6 +413,10 @@ export class CrdtKeyspace implements Keyspace {
     return stringOf(this.#register(key, 'stream', field))
   }
 
+  removeEntry(key: string, id: string): void {
+    this.removeField(key, 'stream', id)
+  }
+
   setStreamValue(key: string, field: string, value: string): void {
     if (isEntryField(field) || this.count(key, 'stream') === 0) this.watches.touch(key)
     else this.watches.touchGroups(key)

@@ -18,10 +18,15 @@ export interface StreamState {
 
 /** Several strings in one: their lengths, then the strings. */
 export function pack(values: readonly string[]): string {
-  const parts: (string | number)[] = []
-  for (let at = 0; at < values.length; at++) parts.push((values[at] as string).length, ',')
-  parts[Math.max(0, parts.length - 1)] = ' '
-  for (let at = 0; at < values.length; at++) parts.push(values[at] as string)
+  const parts = ['']
+  let lengths = ''
+  for (let at = 0; at < values.length; at++) {
+    const value = values[at] as string
+    lengths += at === 0 ? value.length : `,${value.length}`
+    parts.push(value)
+  }
+  parts[0] = `${lengths} `
+  // `join` makes a flat string, which the store can copy at once.
   return parts.join('')
 }
 
@@ -69,7 +74,7 @@ export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly st
   const state = stateOf(keyspace, key)
   // The last entry holds the state, and a stream without entries still exists.
   if (ids.includes(state.lastId)) saveState(keyspace, key, state)
-  yield* eachInSteps(ids, (id) => keyspace.removeField(key, 'stream', id))
+  yield* eachInSteps(ids, (id) => keyspace.removeEntry(key, id))
 }
 
 export interface StreamRange {
