@@ -73,6 +73,8 @@ interface Running {
 const partBytesDefault = 1024 * 1024
 /** Entries are large, so the size of the log decides when a snapshot replaces it. */
 const snapshotCount = 16
+/** A snapshot visits every key, so each of its bytes costs more than one of the log. */
+const snapshotLogShare = 4
 const tickMs = 100
 const stallTicks = 25
 const catchUpMsMax = 3_000
@@ -352,7 +354,7 @@ export class RedisGroup implements Routes {
         // A new group needs no election timeout. Later, the leader stays where it is unless the planner moves it.
         preferredLeader: () =>
           shape.preferredLeader() ?? (this.group?.term === 0 ? shape.voters[0] : undefined),
-        limits: { snapshotCount },
+        limits: { snapshotCount, snapshotLogShare },
         failed: (error) => {
           this.failure = String(error)
           this.#replicaEnded()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { isOutdated, nextSnapshotBytes } from './snapshot-space.ts'
+import { isOutdated, logBytesBetweenSnapshots, nextSnapshotBytes } from './snapshot-space.ts'
 
 const mebibyte = 1024 * 1024
 const kept = (file: number, state: number) => ({ fileBytes: file * mebibyte, stateBytes: state * mebibyte })
@@ -29,4 +29,12 @@ test('the next snapshot follows the state, and exceeds the newest by the log at 
   assert.equal(next(undefined, 300, 64), 64)
   assert.equal(next(kept(100, 1), 20, 500), 20, 'the state has grown while the newest one was written')
   assert.equal(next(kept(0.001, 0.5), 20, 500), 20)
+})
+
+test('a log grows beyond its snapshot only while it is short and the disk has much room', () => {
+  const limits = { snapshotLogShare: 4, snapshotLogBytesMin: 64 }
+  const withFree = (freeBytes: number): number[] =>
+    [1, 100, 200, 1_000].map((bytes) => logBytesBetweenSnapshots(limits, bytes, freeBytes))
+  assert.deepEqual(withFree(100_000), [64, 400, 512, 1_000])
+  assert.deepEqual(withFree(2_400), [64, 150, 200, 1_000])
 })

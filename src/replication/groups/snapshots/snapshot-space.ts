@@ -39,3 +39,17 @@ export function nextSnapshotBytes(
   const scale = isTypical ? Math.min(newest.fileBytes / newest.stateBytes, 1) : 1
   return Math.min(scale * stateBytes, (newest?.fileBytes ?? 0) + logBytes)
 }
+
+/**
+ * The size of the log at which the next snapshot is due. A log larger than its snapshot saves CPU time, but costs disk space and
+ * makes a start longer. So it gets at most eight times the minimum, and a sixteenth of the free space.
+ */
+export function logBytesBetweenSnapshots(
+  limits: { readonly snapshotLogShare: number; readonly snapshotLogBytesMin: number },
+  snapshotBytes: number,
+  freeBytes: number,
+): number {
+  const { snapshotLogShare, snapshotLogBytesMin } = limits
+  const bytesMax = Math.max(snapshotBytes, Math.min(8 * snapshotLogBytesMin, freeBytes / 16))
+  return Math.max(snapshotLogBytesMin, Math.min(snapshotLogShare * snapshotBytes, bytesMax))
+}

@@ -14,7 +14,13 @@ import type { Applier, StateCondition, StorageQueue, StoreFlusher } from '../log
 import type { AppliedMembers } from '../membership/index.ts'
 import type { Seeding } from './seeding.ts'
 import type { Seeds } from './seeds.ts'
-import { hasShrunk, isOutdated, type KeptSnapshot, nextSnapshotBytes } from './snapshot-space.ts'
+import {
+  hasShrunk,
+  isOutdated,
+  type KeptSnapshot,
+  logBytesBetweenSnapshots,
+  nextSnapshotBytes,
+} from './snapshot-space.ts'
 
 export interface SnapshotWriterOptions<Result> {
   readonly group: number
@@ -256,7 +262,7 @@ export class SnapshotWriter<Result> {
   /** What a snapshot costs, in bytes written. */
   get cost(): number {
     const { limits, snapshots } = this.#options
-    const bytes = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
+    const bytes = Math.min(1, limits.snapshotLogShare) * (snapshots.list()[0]?.sizeBytes ?? 0)
     return Math.max(bytes, syncsShare * limits.snapshotLogBytesMin)
   }
 
@@ -305,9 +311,9 @@ export class SnapshotWriter<Result> {
    * Uses the size of the last snapshot. The current state may grow as fast as the log, and then the log would never exceed it.
    */
   get #logBytesMax(): number {
-    const { limits, snapshots } = this.#options
-    const share = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
-    return Math.max(share, limits.snapshotLogBytesMin)
+    const { limits, snapshots, host } = this.#options
+    const { freeBytes = Number.POSITIVE_INFINITY } = host.disk?.measured ?? {}
+    return logBytesBetweenSnapshots(limits, snapshots.list()[0]?.sizeBytes ?? 0, freeBytes)
   }
 
   /**
