@@ -71,7 +71,7 @@ export class CommitUnit {
   }
 }
 
-/** Group commit: a unit waits so long for more calls, or until it has so many. */
+/** Group commit: a unit waits so long for more calls, or until it has so many calls or changes. */
 const gatherMsMax = 1
 const gatheredCountMax = 128
 /** New calls wait while so many bytes do. */
@@ -89,6 +89,7 @@ export class UnitWriter {
   /** Of the data after the last unit that is committed, and after the last that is sealed. */
   #committedChecksum: number
   #sealedChecksum: number
+  #sealedChangeCount: number
   /** When the last part was applied, or the next one could not be sealed. No call gives up until `waitMsMax` after it. */
   #advancedMs = Number.NEGATIVE_INFINITY
   #isBehindCommand = false
@@ -100,6 +101,7 @@ export class UnitWriter {
     this.#term = options.group.term
     this.#committedChecksum = options.dataset.checksum
     this.#sealedChecksum = this.#committedChecksum
+    this.#sealedChangeCount = options.dataset.changeCount
     assert(options.dataset.pendingBytes === 0, 'a term begins without uncommitted effects')
   }
 
@@ -199,11 +201,17 @@ export class UnitWriter {
   async #gather(): Promise<void> {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + gatherMsMax
-    for (let before = -1; this.#open.waitingCount > before;) {
+    for (let before = -1; this.#open.waitingCount > before && !this.#isGathered;) {
       before = this.#open.waitingCount
       await time.yieldTurn()
-      if (this.#open.waitingCount >= gatheredCountMax || time.monotonicMs() >= untilMs) return
+      if (time.monotonicMs() >= untilMs) return
     }
+  }
+
+  /** The unit is worth a write. The disk can then work while the next calls run. */
+  get #isGathered(): boolean {
+    const changeCount = this.#options.dataset.changeCount - this.#sealedChangeCount
+    return Math.max(this.#open.waitingCount, changeCount) >= gatheredCountMax
   }
 
   #seal(): Iterable<Uint8Array> {
@@ -211,6 +219,7 @@ export class UnitWriter {
     assert(this.#inFlight === undefined, 'one commit unit is in flight at a time')
     this.#cut()
     this.#sealedChecksum = dataset.checksum
+    this.#sealedChangeCount = dataset.changeCount
     const unit = this.#open
     this.#open = new CommitUnit()
     this.#inFlight = unit
