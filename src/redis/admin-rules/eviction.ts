@@ -50,7 +50,7 @@ const idleMsMax = 2 ** 40
 
 /** Chooses keys by sampling, as Redis does, and evicts them. */
 export class Evictor {
-  /** The best one is last. */
+  /** The best one is last. A key can be in it twice. */
   #pool: Scored[] = []
   #policy: EvictionPolicy | undefined
   /** The evictions that the last sample still serves. */
@@ -107,10 +107,15 @@ export class Evictor {
     for (;;) {
       let sampled: readonly Candidate[] = []
       if (--this.#sampledCount <= 0 || this.#pool.length === 0) {
-        const scoreMin = this.#scoreMin
+        // A key that is worse than all in the pool would hardly get its turn.
+        const scoreMin = this.#pool[0]?.score ?? Number.NEGATIVE_INFINITY
         sampled = yield* data.sample(among, samples * batchCount, (traits) => scoreOf(traits) > scoreMin)
         if (sampled.length === 0 && this.#pool.length === 0) return undefined
-        for (const candidate of sampled) this.#add(candidate, scoreOf(candidate))
+        const added = sampled.map((candidate) => ({ candidate, score: scoreOf(candidate) }))
+        this.#pool = added
+          .concat(this.#pool)
+          .sort((one, other) => one.score - other.score)
+          .slice(-poolSize)
         this.#sampledCount = batchCount
       }
       for (let best = this.#pool.pop(); best !== undefined; best = this.#pool.pop()) {
@@ -121,29 +126,6 @@ export class Evictor {
         if (scoreOf(now) >= best.score) return now
       }
     }
-  }
-
-  /** The pool takes only a candidate with a higher score. */
-  get #scoreMin(): number {
-    return this.#pool.length < poolSize ? Number.NEGATIVE_INFINITY : (this.#pool[0] as Scored).score
-  }
-
-  #add(candidate: Candidate, score: number): void {
-    const pool = this.#pool
-    if (score <= this.#scoreMin) return
-    const { database, key } = candidate
-    const known = pool.findIndex((one) => one.candidate.key === key && one.candidate.database === database)
-    if (known >= 0) pool.splice(known, 1)
-    const added = { candidate, score }
-    // An insertion sort. A full pool loses its first candidate.
-    let at = 0
-    if (pool.length < poolSize) {
-      for (at = pool.length; at > 0 && (pool[at - 1] as Scored).score >= score; at--)
-        pool[at] = pool[at - 1] as Scored
-    } else
-      for (; at + 1 < poolSize && (pool[at + 1] as Scored).score < score; at++)
-        pool[at] = pool[at + 1] as Scored
-    pool[at] = added
   }
 }
 
