@@ -21,13 +21,16 @@ const deniedSizeMax = 256
 
 /** Call it right before a command runs, and pass the result to `ended`. */
 export function beginning(client: Client, request: Request, context: Context): number {
+  return isRecorded(client, request)
+    ? begin(client, request, context, statisticsOf(client, request))
+    : untimed
+}
+
+function begin(client: Client, request: Request, context: Context, { calls }: CommandStatistics): number {
   const { monitors, settings, options } = client.server.admin
-  if (!isRecorded(client, request)) return untimed
   if (monitors.isOn && isMonitored(request)) showToMonitors(client, request.args, context)
   const isSampled = (request.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
-  return isSampled && statisticsOf(client, request).calls % callsPerTiming !== 0
-    ? untimed
-    : options.time.monotonicMs()
+  return isSampled && calls % callsPerTiming !== 0 ? untimed : options.time.monotonicMs()
 }
 
 /** Runs and records a data command: alone, in a transaction, or called by a script. */
@@ -37,10 +40,14 @@ export function runOnData(
   context: Context,
   out?: ReplySink,
 ): Reply | Steps<Reply> {
-  const beganMs = beginning(client, request, context)
+  if (!isRecorded(client, request)) return database.start(request, out)
+  const statistics = statisticsOf(client, request)
+  const beganMs = begin(client, request, context, statistics)
   const work = database.start(request, out)
   if (isLong(work)) return countAfter(client, request, beganMs, work)
-  count(client, request, beganMs, work)
+  if (beganMs === untimed && !isError(work))
+    statistics.add(client.server.admin.settings.current.tracksLatency)
+  else count(client, request, beganMs, work)
   return work
 }
 
