@@ -21,6 +21,7 @@ export { copyRange } from './copy-range.ts'
 export {
   endOfText,
   ItemReader,
+  isTextAt,
   putNumber,
   putSize,
   putText,

@@ -52,6 +52,19 @@ export function endOfText(bytes: Uint8Array, first: number): number {
   return reader.at
 }
 
+/** Whether the text that begins at `first` is this one. */
+export function isTextAt(bytes: Uint8Array, first: number, text: string): boolean {
+  if (text.length < 0x80) return bytes[first] === text.length && hasCharacters(bytes, first + 1, text)
+  const start = startOfText(bytes, first)
+  return endOfText(bytes, first) - start === text.length && hasCharacters(bytes, start, text)
+}
+
+function hasCharacters(bytes: Uint8Array, first: number, text: string): boolean {
+  // Names differ more often at their end.
+  for (let i = text.length - 1; i >= 0; i--) if (bytes[first + i] !== text.charCodeAt(i)) return false
+  return true
+}
+
 export function sizeOfNumber(number: number): number {
   return isShort(number) ? sizeOfSize(codeOf(number)) : 1 + doubleBytes.length
 }
@@ -107,11 +120,7 @@ export class ItemReader {
 
   isText(text: string): boolean {
     const first = this.skipText()
-    if (this.at - first !== text.length) return false
-    const { bytes } = this
-    // Names differ more often at their end.
-    for (let i = text.length - 1; i >= 0; i--) if (bytes[first + i] !== text.charCodeAt(i)) return false
-    return true
+    return this.at - first === text.length && hasCharacters(this.bytes, first, text)
   }
 
   /** Negative if the packed text comes first, positive if `text` does, 0 if they are equal. */

@@ -173,8 +173,10 @@ export class CrdtKeyspace implements Keyspace {
     return crdtKey?.type === undefined ? undefined : crdtKey.expiresAt
   }
 
-  showString(key: string, out: ReplySink): void {
-    showTextOrNothing(this.peekType(key) === 'string' ? this.string(key) : undefined, out)
+  showString(key: string, out: ReplySink): TypeName | undefined {
+    const type = this.typeOf(key)
+    showTextOrNothing(type === 'string' ? this.string(key) : undefined, out)
+    return type
   }
 
   string(key: string): string | undefined {
