@@ -58,7 +58,7 @@ kafka-overload   alone    600  more records than are read, with each policy
 ageing           alone   1200  ten minutes of the production recipe: memory, disk, files and restarts do not grow
 redis-queue      alone   1200  BullMQ empties a queue of 150,000 jobs without an election, on one node and through a follower
 groups           alone    600  sixty-four groups on three nodes
-system-calls     alone    600  the system calls per request on the main paths of all protocols, beside recorded counts
+cpu-time         alone   1200  the CPU time per request on the main paths of all protocols, beside that of the previous release
 '
 
 stage_slow_virtual() {
@@ -238,9 +238,9 @@ stage_simulation() {
 
 stage_groups() { npm run bench -- groups; }
 
-stage_system_calls() {
+stage_cpu_time() {
   need_debian nghttp2-client
-  node bench/system-calls/main.ts
+  node bench/costs/cpu-time.ts
 }
 
 stage_models() {

@@ -47,7 +47,7 @@ export async function pathsOf({ cluster, bootstrap, redis }: WholeNode): Promise
   }
 }
 
-/** Each request of the pipeline has another key, and values change in turn. Each reply must have as many lines as that of a trial. */
+/** Each request of the pipeline has another key, and values change in turn. Each reply must have the lines of a trial. */
 function redisPath(place: RedisPlace, request: Omit<RedisRequest, 'words'>, pipeline: number): Path {
   const numbered = (words: readonly string[], at: number, turn = 0): string[] =>
     words.map((word) =>

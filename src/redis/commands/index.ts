@@ -12,11 +12,10 @@
  * 4. A write states its keys, its memory effect, its merge class and its events, or it does not compile.
  *
  * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
- * `keyspace`, `journal`,
- * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
- * `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with
- * `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs:
- * `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
+ * `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `words`,
+ * `long-double`, `glob`, `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with
+ * `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that
+ * `redis/server` runs: `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
  *
  * Source: the command reference of Redis.
  */
