@@ -491,7 +491,10 @@ export class Machine {
     if (callee === this.next && object instanceof Table && control === undefined)
       return object.entries(this.meter)
     return () => {
+      // The frames between the loop and its iterator take as much of the stack as those of a metamethod.
+      this.stack.depth += methodDepth
       const found = this.all(this.call2(callee, site, object, control))
+      this.stack.depth -= methodDepth
       control = found[0]
       return found
     }
