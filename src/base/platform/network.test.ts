@@ -244,6 +244,21 @@ for (const ending of ['end', 'destroy'] as const) {
   })
 }
 
+test('a long text that waits for its reader is not changed by the next one', async (t) => {
+  const [slow, quick] = [await pair(t), await pair(t)]
+  const size = 100_000
+  let sentCount = 0
+  slow.client.pauseReading()
+  observe(quick.client, {})
+  for (; slow.server.bufferedBytes === 0; sentCount++) slow.server.writeLatin1?.('s'.repeat(size))
+  quick.server.writeLatin1?.('q'.repeat(size))
+  slow.server.end()
+  let text = ''
+  const observed = observe(slow.client, { onData: (data) => (text += new TextDecoder().decode(data)) })
+  await observed.closed()
+  assert.ok(text === 's'.repeat(sentCount * size))
+})
+
 test('a handler that throws closes only its own connection', async (t) => {
   const { logger, network, listener, client, server } = await pair(t)
   const serverClosed = Promise.withResolvers<string>()

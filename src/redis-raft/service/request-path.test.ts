@@ -33,6 +33,9 @@ const otherRequests = [
   'mget K K',
   'lpop K',
   'lrange K 0 -1',
+  'hgetall K',
+  'smembers K',
+  'zrange K 0 -1 withscores',
   'rename K K',
   'sinterstore K K K',
 ]

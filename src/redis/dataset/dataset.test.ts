@@ -301,6 +301,36 @@ test('a transaction with steps lasts until they end, and is undone if they throw
   }
 })
 
+test('a field that HSET leaves as it is has no effect, and still counts as a change of its key', () => {
+  const replica = play('HSET h a 1 b 2')
+  const { dataset } = replica
+  dataset.seal().commit()
+  const watch = dataset.watch(() => replica.nowMs)
+  watch.add('h')
+  replica.events = []
+  play('HSET h a 1 => :0', replica)
+  assert.deepEqual([dataset.isDirty, watch.isBroken, replica.events], [false, true, ['changed 0 h']])
+})
+
+test('a stream forgets the last entry and the sizes that an undo has taken back', () => {
+  const replica = new Replica()
+  const add = (id: string, value = 'v'): string => replica.run(`XADD s MAXLEN ~ 60 ${id} f ${value}`)
+  for (let at = 1; at <= 80; at++) add(`${at}-0`)
+  replica.dataset.seal().commit()
+  add('90-0')
+  replica.run('XDEL s 1-0')
+  replica.dataset.seal().undo()
+  assert.equal(add('80-*'), '$4 80-1')
+  replica.run('DEL s')
+  // The first two entries are more than a batch only together.
+  for (const id of ['1-0', '2-0']) add(id, 'v'.repeat(3_000))
+  play('XDEL s 1-0 => :1', replica)
+  for (let at = 3; at <= 70; at++) add(`${at}-0`)
+  play('XTRIM s MAXLEN ~ 68 => :0\nXDEL s 2-0 => :1', replica)
+  for (let at = 71; at <= 162; at++) add(`${at}-0`)
+  play('XLEN s => :60', replica)
+})
+
 test('the checksum tells apart data that differs', () => {
   const scripts = [
     ...'SET a 1|SET a 2|SET b 1|SET a 1 PX 5|SET a 1 PX 6|SELECT 1\nSET a 1|SADD a 1|RPUSH a 1 2|RPUSH a 2 1'.split(

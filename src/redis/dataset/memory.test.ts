@@ -160,6 +160,32 @@ test('keys with the same hashes stay apart', () => {
   )
 })
 
+test('an announcement of keys changes no lookup, whatever is added and deleted meanwhile', () => {
+  const random = new SeededRandom(1)
+  const values = new Values(new Cells({ isPoisoned: true }), 1)
+  const table = new KeyTable(values)
+  const model = new Map<string, number>()
+  const anyKey = (): string => `${random.between(0, 40)}`.repeat(random.pick([1, 1, 1, 300]))
+  for (let round = 0; round < 200; round++) {
+    const keys = Array.from({ length: random.between(0, 50) }, anyKey)
+    table.announce(keys)
+    for (const announced of keys) {
+      const key = random.chance(0.1) ? anyKey() : announced
+      const cell = table.find(key)
+      assert.equal(cell, model.get(key) ?? noCell)
+      if (!random.chance(0.2)) continue
+      if (cell === noCell) {
+        model.set(key, values.newString(key, forms.string, '', undefined))
+        table.add(key, model.get(key) ?? noCell)
+      } else {
+        table.delete(key, cell)
+        values.free(cell)
+        model.delete(key)
+      }
+    }
+  }
+})
+
 test('the items of a new collection give the same key in one chunk as one by one, in any order and with repeats', () => {
   const random = new SeededRandom(1)
   for (let round = 0; round < 200; round++) {
