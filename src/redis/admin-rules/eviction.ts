@@ -107,15 +107,12 @@ export class Evictor {
     for (;;) {
       let sampled: readonly Candidate[] = []
       if (--this.#sampledCount <= 0 || this.#pool.length === 0) {
+        this.#pool = this.#pool.slice(-poolSize)
         // A key that is worse than all in the pool would hardly get its turn.
         const scoreMin = this.#pool[0]?.score ?? Number.NEGATIVE_INFINITY
         sampled = yield* data.sample(among, samples * batchCount, (traits) => scoreOf(traits) > scoreMin)
         if (sampled.length === 0 && this.#pool.length === 0) return undefined
-        const added = sampled.map((candidate) => ({ candidate, score: scoreOf(candidate) }))
-        this.#pool = added
-          .concat(this.#pool)
-          .sort((one, other) => one.score - other.score)
-          .slice(-poolSize)
+        for (const candidate of sampled) this.#add({ candidate, score: scoreOf(candidate) })
         this.#sampledCount = batchCount
       }
       for (let best = this.#pool.pop(); best !== undefined; best = this.#pool.pop()) {
@@ -126,6 +123,14 @@ export class Evictor {
         if (scoreOf(now) >= best.score) return now
       }
     }
+  }
+
+  /** Of equal candidates, the earlier one goes first. */
+  #add(added: Scored): void {
+    const pool = this.#pool
+    let at = pool.length
+    for (; at > 0 && (pool[at - 1] as Scored).score >= added.score; at--) pool[at] = pool[at - 1] as Scored
+    pool[at] = added
   }
 }
 

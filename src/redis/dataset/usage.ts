@@ -8,6 +8,9 @@ export interface Description extends KeySample {
   readonly database: number
 }
 
+/** What the policies of eviction judge. */
+export type Traits = Pick<KeySample, 'idleMs' | 'frequency' | 'expiresAt'>
+
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
 
@@ -57,15 +60,14 @@ export class Usage {
   describe(number: number, database: Database, cell: Cell, name?: string): Description {
     const bytes = database.bytesOf(cell)
     const key = database.values.key.open(cell)
-    return {
-      database: number,
-      key: name ?? key.key(),
-      idleMs: this.#idleMsOf(key),
-      frequency: this.#frequencyOf(key),
-      isCounted: this.lfu !== undefined,
-      expiresAt: key.expiry() ?? Number.POSITIVE_INFINITY,
-      bytes,
-    }
+    const { idleMs, frequency, expiresAt } = this.traitsOf(key)
+    const isCounted = this.lfu !== undefined
+    return { database: number, key: name ?? key.key(), idleMs, frequency, isCounted, expiresAt, bytes }
+  }
+
+  traitsOf(key: KeyCell): Traits {
+    const expiresAt = key.expiry() ?? Number.POSITIVE_INFINITY
+    return { idleMs: this.#idleMsOf(key), frequency: this.#frequencyOf(key), expiresAt }
   }
 
   /** It falls by one at the end of each period, also between accesses that are less than a period apart. */
