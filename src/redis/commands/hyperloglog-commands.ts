@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/util/index.ts'
+import { endsStep, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, ok, type Refusal } from './command.ts'
 import { adds, allKeys, hasResult } from './event-rules.ts'
@@ -93,7 +93,8 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
   const registers = yield* merged(keyspace, [key])
   if ('error' in registers) return registers
   let isChanged = keyspace.typeOf(key) === undefined
-  for (const element of elements) {
+  for (const [at, element] of elements.entries()) {
+    if (at > 0 && endsStep(at, elements[at - 1])) yield
     const { index, run } = registerOf(yield* hashOf(element))
     if ((registers[index] as number) >= run) continue
     registers[index] = run
@@ -105,7 +106,8 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
 
 function* addInPlace(keyspace: Keyspace, key: string, elements: readonly string[]): Steps<Reply> {
   let isChanged = false
-  for (const element of elements) {
+  for (const [at, element] of elements.entries()) {
+    if (at > 0 && endsStep(at, elements[at - 1])) yield
     const { index, run } = registerOf(yield* hashOf(element))
     const offset = groupOffsetOf(index)
     const group = raisedGroup(keyspace.stringRange(key, offset, offset + groupSize), index, run)
@@ -151,7 +153,6 @@ function registerOf(hash: bigint): { readonly index: number; readonly run: numbe
 function* hashOf(value: string): Steps<bigint> {
   let hash = seed ^ ((BigInt(value.length) * factor) & mask)
   const end = value.length - (value.length % 8)
-  yield
   for (let at = 0; at < end; at += 8) {
     if (at % 1_024 === 1_016) yield
     const part = (numberAt(value, at, at + 8) * factor) & mask

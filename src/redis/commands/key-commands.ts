@@ -1,4 +1,4 @@
-import { countInSteps, endsStep, type Steps, someInSteps } from '../../base/util/index.ts'
+import { endsStep, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { type Command, databaseCount, errors, ok, type Refusal, typeNames } from './command.ts'
@@ -6,6 +6,7 @@ import { adds, deletesKeys, expiresKey, hasResult, noEvents } from './event-rule
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
 import type { Keyspace } from './keyspace.ts'
+import { countAmong } from './pages.ts'
 import { presets } from './presets.ts'
 import { ReplyList } from './reply-list.ts'
 import { ttlUntil } from './ttl.ts'
@@ -28,7 +29,7 @@ const countKeys: Command = {
   arity: -2,
   keys: [1, -1, 1],
   keyFlags: ['RO'],
-  run: (keyspace, keys) => countInSteps(keys, (key) => keyspace.isTaken(key)),
+  run: (keyspace, keys) => countAmong(keys, 0, (key) => keyspace.isTaken(key)),
 }
 
 export const keyCommands: Readonly<Record<string, Command>> = {
@@ -39,7 +40,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     ...countKeys,
     flags: ['fast', 'splittable'],
     run: (keyspace, keys) =>
-      countInSteps(keys, (key) => keyspace.typeOf(key) !== undefined || keyspace.isTaken(key)),
+      countAmong(keys, 0, (key) => keyspace.typeOf(key) !== undefined || keyspace.isTaken(key)),
   },
   TYPE: {
     ...fastRead,

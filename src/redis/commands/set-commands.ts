@@ -1,5 +1,4 @@
 import {
-  countInSteps,
   eachInSteps,
   filterInSteps,
   mapInSteps,
@@ -14,7 +13,7 @@ import { adds, hasResult, movesMember, removes, stores } from './event-rules.ts'
 import { inIntegerOrder, mayBeIntegerSet } from './integer-sets.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-import { collectForReply } from './pages.ts'
+import { collectForReply, countAmong } from './pages.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom, randomFields } from './random-members.ts'
 import { listOf } from './reply-list.ts'
@@ -38,8 +37,7 @@ export const setCommands: Readonly<Record<string, Command>> = {
     merge: 'merged',
     isBlind: true,
     events: adds('s', 'sadd', hasResult),
-    run: (keyspace, [key = '', ...members]) =>
-      countInSteps(members, (member) => keyspace.addMember(key, member)),
+    run: (keyspace, args) => countAmong(args, 1, (member) => keyspace.addMember(args[0] as string, member)),
   },
   SREM: {
     ...removal,
@@ -47,8 +45,8 @@ export const setCommands: Readonly<Record<string, Command>> = {
     flags: ['fast'],
     merge: 'merged',
     events: removes('s', 'srem'),
-    run: (keyspace, [key = '', ...members]) =>
-      countInSteps(members, (member) => keyspace.removeField(key, 'set', member)),
+    run: (keyspace, args) =>
+      countAmong(args, 1, (member) => keyspace.removeField(args[0] as string, 'set', member)),
   },
   SMEMBERS: {
     ...read,

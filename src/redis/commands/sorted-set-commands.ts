@@ -1,11 +1,4 @@
-import {
-  countInSteps,
-  eachInSteps,
-  endsStep,
-  mapInSteps,
-  type Steps,
-  stepsOf,
-} from '../../base/util/index.ts'
+import { eachInSteps, endsStep, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, wrongCount } from './command.ts'
@@ -13,7 +6,7 @@ import { popsFirst, removes, setsScores } from './event-rules.ts'
 import type { Args, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
-import { sliceInSteps } from './pages.ts'
+import { countAmong, sliceInSteps } from './pages.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom } from './random-members.ts'
@@ -58,8 +51,8 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     flags: ['fast'],
     merge: 'merged',
     events: removes('z', 'zrem'),
-    run: (keyspace, [key = '', ...members]) =>
-      countInSteps(members, (member) => keyspace.removeField(key, 'sortedSet', member)),
+    run: (keyspace, args) =>
+      countAmong(args, 1, (member) => keyspace.removeField(args[0] as string, 'sortedSet', member)),
   },
   ZCARD: {
     ...fastRead,

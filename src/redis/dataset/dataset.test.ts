@@ -4,7 +4,7 @@ import { Member } from '../../../test/support/redis-member.ts'
 import { Replica } from '../../../test/support/redis-replica.ts'
 import { finish, SeededRandom } from '../../base/util/index.ts'
 import { copyKey, TooLargeError } from '../commands/index.ts'
-import { systemDatabase } from './index.ts'
+import { effectsInChunks, systemDatabase } from './index.ts'
 
 /** Each line is a request with its reply, or `SELECT n`, or `WAIT ms`. */
 function play(script: string, replica = new Replica()): Replica {
@@ -301,15 +301,15 @@ test('a transaction with steps lasts until they end, and is undone if they throw
   }
 })
 
-test('a field that HSET leaves as it is has no effect, and still counts as a change of its key', () => {
-  const replica = play('HSET h a 1 b 2')
-  const { dataset } = replica
-  dataset.seal().commit()
-  const watch = dataset.watch(() => replica.nowMs)
-  watch.add('h')
-  replica.events = []
-  play('HSET h a 1 => :0', replica)
-  assert.deepEqual([dataset.isDirty, watch.isBroken, replica.events], [false, true, ['changed 0 h']])
+test('HSET logs the fields that change, and one if none does', () => {
+  const replica = play('HSET h a 1 b 2 c 3')
+  const fieldsOf = (line: string): unknown => {
+    replica.dataset.seal().commit()
+    play(line, replica)
+    return Array.from(effectsInChunks(replica.dataset.seal().chunks()), ({ field }) => field)
+  }
+  assert.deepEqual(fieldsOf('HSET h a 1 b 9 c 3 => :0'), ['b'])
+  assert.deepEqual(fieldsOf('HSET h a 1 b 9 c 3 => :0'), ['c'])
 })
 
 test('a stream forgets the last entry and the sizes that an undo has taken back', () => {
