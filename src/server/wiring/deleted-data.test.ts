@@ -68,7 +68,7 @@ async function filled(count: number, data: Data): Promise<{ cluster: WiredCluste
   const cluster = new WiredCluster(count, [
     '--redis-mode=always-writable',
     '--snapshot-count=16',
-    '--snapshot-log-bytes=100000',
+    '--snapshot-log-bytes=20000',
   ])
   const events: string[] = []
   cluster.logged = (_, event) => void events.push(event)
