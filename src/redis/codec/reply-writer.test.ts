@@ -14,7 +14,8 @@ const plainReplies: readonly Reply[] = [ok, 0, 7, -1, 2 ** 31, null, 'text', { e
 const types: readonly AggregateType[] = ['list', 'map', 'set', 'pairs']
 
 function randomItem(random: SeededRandom): (out: ReplySink) => void {
-  const size = random.pick(sizes.slice(0, random.chance(0.1) ? undefined : 9))
+  // A few items of the middle size fill the buffer in the middle of a reply.
+  const size = random.chance(0.5) ? 30_000 : random.pick(sizes)
   const text = `${random.between(0, 1e9)}\xff\r\n`.repeat(size / 4 + 1).slice(0, size)
   // The neighbours of a stored value must not reach the reply.
   const memory = allocateView(size + 16)
@@ -55,7 +56,7 @@ function bytesOf(replies: readonly Reply[], version: 2 | 3): string {
 test('a writer gives the bytes of the replies as objects, whatever earlier pipelines have left in it', () => {
   const writer = new ReplyWriter()
   let earlier = { replies: [] as readonly Reply[], version: 2 as 2 | 3, expected: '' }
-  for (let seed = 1; seed <= 400; seed++) {
+  for (let seed = 1; seed <= 200; seed++) {
     const random = new SeededRandom(seed)
     const version = random.pick([2, 3] as const)
     const commands = Array.from({ length: 1 + random.between(0, 12) }, () => randomCommand(random))

@@ -312,7 +312,7 @@ test('HSET logs the fields that change, and one if none does', () => {
   assert.deepEqual(fieldsOf('HSET h a 1 b 9 c 3 => :0'), ['c'])
 })
 
-test('a stream forgets the last entry and the sizes that an undo has taken back', () => {
+test('a stream forgets its last entry after an undo, and the sizes of its first ones after their removal', () => {
   const replica = new Replica()
   const add = (id: string, value = 'v'): string => replica.run(`XADD s MAXLEN ~ 60 ${id} f ${value}`)
   for (let at = 1; at <= 80; at++) add(`${at}-0`)
@@ -322,13 +322,9 @@ test('a stream forgets the last entry and the sizes that an undo has taken back'
   replica.dataset.seal().undo()
   assert.equal(add('80-*'), '$4 80-1')
   replica.run('DEL s')
-  // The first two entries are more than a batch only together.
-  for (const id of ['1-0', '2-0']) add(id, 'v'.repeat(3_000))
-  play('XDEL s 1-0 => :1', replica)
-  for (let at = 3; at <= 70; at++) add(`${at}-0`)
-  play('XTRIM s MAXLEN ~ 68 => :0\nXDEL s 2-0 => :1', replica)
-  for (let at = 71; at <= 162; at++) add(`${at}-0`)
-  play('XLEN s => :60', replica)
+  for (const [at, size] of [1, 1, 3_000, 3_000, 1].entries()) add(`${at + 1}-0`, 'v'.repeat(size))
+  // Only the two long entries together are more than a batch.
+  play('XTRIM s MAXLEN ~ 4 => :0\nXDEL s 1-0 2-0 => :2\nXTRIM s MAXLEN ~ 2 => :1', replica)
 })
 
 test('the checksum tells apart data that differs', () => {
