@@ -27,6 +27,8 @@ crash, the same command resumes it; after its end, the same command does nothing
   --from TIME, --until TIME
         Only records with timestamps in this range: yesterday, today, a day such as 2026-12-24 (all from midnight UTC), or a
         time with its zone such as 2026-12-24T08:00Z
+  --deleted-are-older
+        You know that the records which the topics have lost are older than --from. Otherwise the job must find that out, or fails
   --offsets TOPIC:PARTITION:START-END
         Of this topic, only these offsets, without END. Can be given several times
   --keys TOPIC=PREFIX, --revision N

@@ -24,6 +24,7 @@ export class RunArguments extends ClientArguments {
       job: text,
       from: text,
       until: text,
+      'deleted-are-older': isSet,
       offsets: texts,
       keys: texts,
       revision: text,
@@ -48,10 +49,11 @@ export class RunArguments extends ClientArguments {
     const [job, from, until] = [this.text('job'), this.#time('from'), this.#time('until')]
     const [offsets, keys] = [this.texts('offsets').map(rangeOf), namedValues(this.texts('keys'))]
     const revision = this.count('revision', 1)
+    const deletedAreOlder = this.has('deleted-are-older')
     if ((job ?? until) !== undefined)
-      return { job, from, until, offsets, keys: Object.fromEntries(keys), revision }
-    if ((from ?? revision) === undefined && offsets.length + keys.size === 0 && !this.has('cancel'))
-      return undefined
+      return { job, from, until, deletedAreOlder, offsets, keys: Object.fromEntries(keys), revision }
+    const hasInput = (from ?? revision) !== undefined || offsets.length + keys.size > 0
+    if (!hasInput && !deletedAreOlder && !this.has('cancel')) return undefined
     throw new QuorateError('flag-invalid', 'a batch job needs a name (--job) or an end (--until)')
   }
 

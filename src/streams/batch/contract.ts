@@ -19,6 +19,8 @@ export interface BatchInput {
   readonly from?: Date | number | undefined
   /** Only records with an earlier timestamp, except in tables with a `time` of their own. It must not be in the future. */
   readonly until?: Date | number | undefined
+  /** You know that no deleted record is in the range. Without this, a job fails if nothing shows that they are older than `from`. */
+  readonly deletedAreOlder?: boolean | undefined
   /** Of a topic that is named here, only these ranges are read. */
   readonly offsets?: readonly OffsetRange[] | undefined
   /** By source topic, a prefix of keys. The job reads these keys and their values instead of the topic. */
@@ -49,6 +51,7 @@ export interface BatchResult {
 /** What the worker of a job needs. */
 export interface JobSettings extends Omit<WorkerSettings, 'plan' | 'stores' | 'bounds'> {
   readonly job: string
+  readonly deletedAreOlder?: boolean | undefined
   /** Compiles the program. `name` is the prefix of its internal topics. */
   planOf(name?: string): Plan
   /** Undefined for a client of brokers. */

@@ -11,6 +11,7 @@ import type { NewRecord } from '../../kafka/codec/index.ts'
 import type { Outline } from '../plan/index.ts'
 import { onceKnown } from '../worker/index.ts'
 import type { OffsetRange } from './contract.ts'
+import { EarlierStarts } from './earlier-starts.ts'
 import type { Request } from './request.ts'
 
 const format = 1
@@ -37,6 +38,8 @@ export interface Opened {
   /** Of all partitions of the source topics. */
   readonly ranges: readonly OffsetRange[]
   readonly topicIds: Readonly<Record<string, string>>
+  /** The topics whose ranges begin where the records of `request.fromMs` do. Entries of 0.3.0 and earlier lack this. */
+  readonly topicsFromTime?: readonly string[] | undefined
   readonly revision?: number | undefined
 }
 
@@ -65,6 +68,8 @@ export class Journal {
   readonly job: string
   /** All but the last one are cancelled. */
   readonly runs: Run[] = []
+  /** Of all jobs of the program. */
+  readonly earlierStarts: EarlierStarts = new EarlierStarts()
   /** The topic begins with a record that is no entry, so it is the user's. */
   isForeign = false
   readonly #reading: Reading
@@ -108,8 +113,9 @@ export class Journal {
   #apply({ key, value, offset }: ReceivedRecord): void {
     if (this.#isEmpty) this.isForeign = !/^\{"format":\d+,"kind":/.test((value && utf8Decode(value)) ?? '')
     this.#isEmpty = false
-    if (key === undefined || utf8Decode(key) !== this.job) return
     const entry = entryOf(value)
+    if (entry?.kind === 'opened') this.earlierStarts.add(entry)
+    if (key === undefined || utf8Decode(key) !== this.job) return
     if (entry === undefined) {
       const text = `offset ${offset} of ${this.topic} is no entry of a batch job in format ${format}`
       throw new QuorateError('format-unsupported', text)

@@ -1,17 +1,24 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import {
   type ClusterTopic,
   findOffsets,
   type KafkaClient,
   offsetAt,
   type TopicPartition,
-  topicConfiguration,
 } from '../../kafka/client/index.ts'
 import type { Plan, SourceStage } from '../plan/index.ts'
 import { type Bounds, findTopics, isSame } from '../worker/index.ts'
 import type { OffsetRange } from './contract.ts'
+import type { EarlierStarts } from './earlier-starts.ts'
 import type { Opened } from './journal.ts'
 import { invalid, type Request } from './request.ts'
+
+/** What is known about the times of deleted records. Kafka's protocol does not tell them, nor why records were deleted. */
+export interface DeletedRecords {
+  /** The user says that all of them are older than the request. */
+  readonly areOlder: boolean
+  readonly earlierStarts: EarlierStarts
+}
 
 /**
  * Finds the offsets of a request. Timestamps need not grow with offsets, so a range of time reaches to the end of each partition,
@@ -22,7 +29,8 @@ export async function findRanges(
   client: KafkaClient,
   plan: Plan,
   request: Request,
-): Promise<Pick<Opened, 'ranges' | 'topicIds'>> {
+  deleted: DeletedRecords,
+): Promise<Pick<Opened, 'ranges' | 'topicIds' | 'topicsFromTime'>> {
   const { fromMs, offsets, keys } = request
   const sources = sourcesOf(plan).map(({ topic }) => topic)
   for (const { topic } of [...offsets, ...keys])
@@ -36,13 +44,12 @@ export async function findRanges(
   for (const wanted of offsets)
     if (!partitions.some((each) => isSame(each, wanted)))
       throw new QuorateError('topic-not-found', `topic ${wanted.topic} has no partition ${wanted.partition}`)
-  const firsts = await findOffsets(client, partitions, offsetAt.start)
   const ends = await findOffsets(client, partitions, offsetAt.end)
-  const starts = fromMs === undefined ? firsts : await findOffsets(client, partitions, fromMs)
-  // If a partition still has a record from before the range, those that it has lost are older still.
-  const cut = partitions.filter((_, i) => (firsts[i] ?? 0) > 0 && starts[i] === firsts[i])
-  const retained =
-    fromMs === undefined ? names : await retainedSince(client, new Set(cut.map(({ topic }) => topic)), fromMs)
+  const starts = await findOffsets(client, partitions, fromMs ?? offsetAt.start)
+  // This is read last, or a deletion in between would look like a record from before the range.
+  const firsts = await findOffsets(client, partitions, offsetAt.start)
+  const topicIds = Object.fromEntries(topics.map(({ name, id }) => [name, id]))
+  const topicsFromTime = new Set<string>()
   const ranges = partitions.map((place, i): OffsetRange => {
     const [first = 0, start = 0, end = 0] = [firsts[i], starts[i], ends[i]]
     const what = `partition ${place.partition} of ${place.topic}`
@@ -52,36 +59,23 @@ export async function findRanges(
       const text = `${what} has the offsets ${first} to ${end}, and not ${range.start} to ${range.end}`
       throw new QuorateError('offset-out-of-range', text)
     }
-    if (sourcesOf(plan).some(({ topic, isTable }) => isTable && topic === place.topic))
-      return { ...place, start: first, end }
-    if (cut.includes(place) && !retained.includes(place.topic)) {
+    const isTable = sourcesOf(plan).some((source) => source.isTable && source.topic === place.topic)
+    if (isTable || fromMs === undefined) return { ...place, start: Math.min(first, end), end }
+    // If a partition still has a record from before the range, those that it has lost are older still.
+    const areDeletedOlder =
+      start > first ||
+      deleted.areOlder ||
+      deleted.earlierStarts.olderBefore(topicIds[place.topic] ?? '', place.partition, fromMs) >= first
+    if (!areDeletedOlder) {
       const text = `${what} has lost its records before offset ${first}, and some may belong to the range of the job`
-      throw new QuorateError('offset-out-of-range', `${text}; give a later "from", or "offsets"`)
+      const advice =
+        'give a later "from", or "deletedAreOlder" (--deleted-are-older) if you know that none does'
+      throw new QuorateError('offset-out-of-range', `${text}; ${advice}`)
     }
-    return { ...place, start: Math.min(start, end), end }
+    topicsFromTime.add(place.topic)
+    return { ...place, start: Math.min(Math.max(start, first), end), end }
   })
-  return { ranges, topicIds: Object.fromEntries(topics.map(({ name, id }) => [name, id])) }
-}
-
-/** The topics whose retention cannot have reached `fromMs` yet, as far as the user may see their settings. */
-async function retainedSince(
-  client: KafkaClient,
-  topics: ReadonlySet<string>,
-  fromMs: number,
-): Promise<string[]> {
-  const retained: string[] = []
-  for (const topic of topics) {
-    const settings = await topicConfiguration(client, topic).catch((error: unknown) => {
-      if (!isQuorateError(error, 'permission-denied')) throw error
-      return []
-    })
-    const numberOf = (setting: string): number => Number(settings.find(({ name }) => name === setting)?.value)
-    const [retentionMs, retentionBytes] = [numberOf('retention.ms'), numberOf('retention.bytes')]
-    // Without a retention by time, something else has deleted the records, and their times are unknown.
-    if (retentionBytes < 0 && retentionMs >= 0 && client.time.wallMs() - retentionMs <= fromMs)
-      retained.push(topic)
-  }
-  return retained
+  return { ranges, topicIds, topicsFromTime: [...topicsFromTime] }
 }
 
 /**

@@ -15,6 +15,7 @@ export interface Input extends Pick<Request, 'offsets' | 'keys' | 'revision'> {
   readonly job?: string | undefined
   readonly from?: number | undefined
   readonly until?: number | undefined
+  readonly deletedAreOlder?: boolean | undefined
 }
 
 /** Error `invalid-argument`. */

@@ -203,7 +203,10 @@ export class Steps {
     const { link, keyStore } = this.#settings
     const atMs = Math.floor(link.time.wallMs())
     if ((request.untilMs ?? 0) > atMs) throw invalid(`${describeRequest(request)} have not passed yet`)
-    const found = await findRanges(this.#reading.client, this.plan, request)
+    const found = await findRanges(this.#reading.client, this.plan, request, {
+      areOlder: this.#settings.deletedAreOlder ?? false,
+      earlierStarts: this.journal.earlierStarts,
+    })
     let { revision } = request
     for (const { prefix } of request.keys) {
       const store = present(keyStore, 'the client of a job over keys has keys')

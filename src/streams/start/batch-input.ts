@@ -1,4 +1,5 @@
 import {
+  booleanValue,
   describe,
   invalid,
   listOf,
@@ -18,6 +19,7 @@ export const inputFields: { readonly [Name in keyof Input]-?: Reader<Input[Name]
   job: optional(readJob),
   from: optional(readTime),
   until: optional(readTime),
+  deletedAreOlder: optional(booleanValue),
   offsets: listOf(readRange),
   keys: readKeys,
   revision: optional(wholeNumber),
