@@ -79,3 +79,20 @@ test('a stored HyperLogLog with an early encoding is read, and leaves in the enc
   for (const key of ['early', 'current']) member.run('PFADD', key, 'd')
   assert.equal(member.reply('GET', 'early'), member.reply('GET', 'current'))
 })
+
+test('a sparse HyperLogLog that grows by single elements has the bytes of one that got them at once, until it is dense', () => {
+  const replica = new Replica()
+  const users = Array.from({ length: 2_100 }, (_, i) => `user ${i}`)
+  const encodings = new Set<string>()
+  for (const [at, user] of users.entries()) {
+    replica.reply('PFADD', 'single', user)
+    if (at < 300 || at % 100 !== 0) continue
+    replica.reply('DEL', 'whole')
+    replica.reply('PFADD', 'whole', ...users.slice(0, at + 1))
+    assert.equal(replica.reply('PFCOUNT', 'single'), replica.reply('PFCOUNT', 'whole', 'absent'))
+    const [single, whole] = ['single', 'whole'].map((key) => `${replica.reply('GET', key)}`)
+    assert.equal(single?.slice(16), whole?.slice(16))
+    encodings.add(`${single?.charCodeAt(4)}`)
+  }
+  assert.deepEqual([...encodings], ['1', '0'])
+})

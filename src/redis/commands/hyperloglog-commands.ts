@@ -7,6 +7,7 @@ import {
   countOffset,
   encode,
   encodeCount,
+  encodeUsed,
   groupOffsetOf,
   groupSize,
   hasHeader,
@@ -14,9 +15,13 @@ import {
   isDense,
   mergeInto,
   raisedGroup,
+  raiseUsed,
   registerCount,
   runMax,
+  runOf,
   staleCountOf,
+  type UsedRegisters,
+  usedRegistersOf,
 } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
@@ -28,12 +33,11 @@ import { distinct } from './set-commands.ts'
  *
  * Source: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
  */
-const indexBits = 14n
+const indexBits = 14
 
 /** For more elements, it is cheaper to decode all registers. */
 const inPlaceCountMax = 256
 
-const mask = 2n ** 64n - 1n
 const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
 
@@ -66,7 +70,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
       if ('error' in registers) return registers
-      save(keyspace, keys[0] as string, registers)
+      save(keyspace, keys[0] as string, encode(registers))
       return ok
     },
   },
@@ -78,43 +82,75 @@ function* count(keyspace: Keyspace, keys: readonly string[]): Steps<Reply> {
   const hasCache = header !== '' && hasHeader(header, keyspace.stringSize(key))
   const cached = hasCache ? cachedCountIn(header) : undefined
   if (cached !== undefined) return cached
-  const registers = yield* merged(keyspace, keys)
-  if ('error' in registers) return registers
-  const found = estimate(registers)
+  const used = keys.length === 1 ? usedRegistersAt(keyspace, key) : undefined
+  const runs = used?.map(runOf) ?? (yield* merged(keyspace, keys))
+  if ('error' in runs) return runs
+  const found = estimate(runs)
   if (hasCache && keyspace.mayReadsWrite === true) keyspace.setRange(key, countOffset, encodeCount(found))
   return found
 }
 
 function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): Steps<Reply> {
-  // The always-writable database writes a whole string for each range.
-  const isInPlace = keyspace.databases !== undefined && elements.length <= inPlaceCountMax
-  if (isInPlace && isDense(keyspace.stringRange(key, 0, headerSize), keyspace.stringSize(key)))
-    return yield* addInPlace(keyspace, key, elements)
+  if (elements.length <= inPlaceCountMax) {
+    // The always-writable database writes a whole string for each range.
+    const hasRanges = keyspace.databases !== undefined
+    if (hasRanges && isDense(keyspace.stringRange(key, 0, headerSize), keyspace.stringSize(key)))
+      return yield* addInPlace(keyspace, key, elements)
+    const used = usedRegistersAt(keyspace, key)
+    if (used !== undefined) return yield* addToSparse(keyspace, key, used, elements)
+  }
   const registers = yield* merged(keyspace, [key])
   if ('error' in registers) return registers
-  let isChanged = keyspace.typeOf(key) === undefined
-  for (const [at, element] of elements.entries()) {
-    if (at > 0 && endsStep(at, elements[at - 1])) yield
-    const { index, run } = registerOf(yield* hashOf(element))
-    if ((registers[index] as number) >= run) continue
+  const isRaised = yield* raiseEach(elements, (index, run) => {
+    if ((registers[index] as number) >= run) return false
     registers[index] = run
-    isChanged = true
+    return true
+  })
+  if (!isRaised && keyspace.typeOf(key) !== undefined) return 0
+  save(keyspace, key, encode(registers))
+  return 1
+}
+
+/** Undefined unless the key is missing, or has the sparse encoding. */
+function usedRegistersAt(keyspace: Keyspace, key: string): UsedRegisters | undefined {
+  const value = keyspace.string(key)
+  return value === undefined ? [] : usedRegistersOf(value)
+}
+
+/** Most sketches are small, and this visits only their registers that are not zero. */
+function* addToSparse(
+  keyspace: Keyspace,
+  key: string,
+  used: UsedRegisters,
+  elements: readonly string[],
+): Steps<Reply> {
+  const isRaised = yield* raiseEach(elements, (index, run) => raiseUsed(used, index, run))
+  if (!isRaised && keyspace.typeOf(key) !== undefined) return 0
+  save(keyspace, key, encodeUsed(used))
+  return 1
+}
+
+/** Returns whether `raise` has changed the register of some element. */
+function* raiseEach(
+  elements: readonly string[],
+  raise: (index: number, run: number) => boolean,
+): Steps<boolean> {
+  let isRaised = false
+  for (let at = 0; at < elements.length; at++) {
+    if (at > 0 && endsStep(at, elements[at - 1])) yield
+    const { index, run } = registerOf(yield* hashOf(elements[at] as string))
+    if (raise(index, run)) isRaised = true
   }
-  if (isChanged) save(keyspace, key, registers)
-  return Number(isChanged)
+  return isRaised
 }
 
 function* addInPlace(keyspace: Keyspace, key: string, elements: readonly string[]): Steps<Reply> {
-  let isChanged = false
-  for (const [at, element] of elements.entries()) {
-    if (at > 0 && endsStep(at, elements[at - 1])) yield
-    const { index, run } = registerOf(yield* hashOf(element))
+  const isChanged = yield* raiseEach(elements, (index, run) => {
     const offset = groupOffsetOf(index)
     const group = raisedGroup(keyspace.stringRange(key, offset, offset + groupSize), index, run)
-    if (group === undefined) continue
-    keyspace.setRange(key, offset, group)
-    isChanged = true
-  }
+    if (group !== undefined) keyspace.setRange(key, offset, group)
+    return group !== undefined
+  })
   const header = keyspace.stringRange(key, 0, headerSize)
   if (isChanged && !header.endsWith(staleCountOf(header)))
     keyspace.setRange(key, countOffset, staleCountOf(header))
@@ -133,46 +169,64 @@ function* merged(keyspace: Keyspace, keys: readonly string[]): Steps<Uint8Array 
   return registers
 }
 
-function save(keyspace: Keyspace, key: string, registers: Uint8Array): void {
+function save(keyspace: Keyspace, key: string, value: string): void {
   const header = keyspace.stringRange(key, 0, headerSize)
-  const value = encode(registers)
   const staleCount = staleCountOf(hasHeader(header, keyspace.stringSize(key)) ? header : value)
   keyspace.setString(key, value.slice(0, countOffset) + staleCount + value.slice(headerSize), 'keep')
 }
 
+/** The run is the position of the lowest bit that is set above the index. */
 function registerOf(hash: bigint): { readonly index: number; readonly run: number } {
-  let [rest, run] = [hash >> indexBits, 1]
-  while (run <= runMax && (rest & 1n) === 0n) {
-    rest >>= 1n
-    run++
-  }
-  return { index: Number(hash & BigInt(registerCount - 1)), run }
+  const low = Number(BigInt.asUintN(32, hash))
+  const run =
+    low >>> indexBits !== 0
+      ? lowestBitOf(low >>> indexBits)
+      : 32 - indexBits + (lowestBitOf(Number(hash >> 32n)) || 33)
+  return { index: low % registerCount, run }
+}
+
+/** Counts from 1. Returns 0 if no bit is set. */
+function lowestBitOf(word: number): number {
+  return 32 - Math.clz32(word & -word)
 }
 
 /** MurmurHash64A. */
 function* hashOf(value: string): Steps<bigint> {
-  let hash = seed ^ ((BigInt(value.length) * factor) & mask)
+  let hash = seed ^ times(BigInt(value.length))
   const end = value.length - (value.length % 8)
   for (let at = 0; at < end; at += 8) {
     if (at % 1_024 === 1_016) yield
-    const part = (numberAt(value, at, at + 8) * factor) & mask
-    hash = ((hash ^ (((part ^ (part >> 47n)) * factor) & mask)) * factor) & mask
+    hash = times(hash ^ times(folded(times(numberAt(value, at)))))
   }
-  if (end < value.length) hash = ((hash ^ numberAt(value, end, value.length)) * factor) & mask
-  hash = ((hash ^ (hash >> 47n)) * factor) & mask
-  return hash ^ (hash >> 47n)
+  if (end < value.length) hash = times(hash ^ numberAt(value, end))
+  return folded(times(folded(hash)))
 }
 
-/** Little-endian. */
-function numberAt(value: string, first: number, end: number): bigint {
-  let number = 0n
-  for (let at = end - 1; at >= first; at--) number = (number << 8n) | BigInt(value.charCodeAt(at))
-  return number
+function times(number: bigint): bigint {
+  return BigInt.asUintN(64, number * factor)
 }
 
-function estimate(registers: Uint8Array): number {
-  const counts = new Array<number>(runMax + 2).fill(0)
-  for (const run of registers) counts[run] = (counts[run] ?? 0) + 1
+function folded(number: bigint): bigint {
+  return number ^ (number >> 47n)
+}
+
+/** Up to eight bytes, little-endian. */
+function numberAt(value: string, first: number): bigint {
+  return BigInt(wordAt(value, first)) | (BigInt(wordAt(value, first + 4)) << 32n)
+}
+
+function wordAt(value: string, first: number): number {
+  let word = 0
+  for (let at = Math.min(value.length, first + 4) - 1; at >= first; at--)
+    word = (word << 8) | value.charCodeAt(at)
+  return word >>> 0
+}
+
+/** `runs` has the run of each register, but may leave out those that are zero. */
+function estimate(runs: ArrayLike<number>): number {
+  const counts = new Int32Array(runMax + 2)
+  counts[0] = registerCount - runs.length
+  for (let at = 0; at < runs.length; at++) (counts[runs[at] as number] as number)++
   let sum = registerCount * tau(1 - (counts[runMax + 1] as number) / registerCount)
   for (let run = runMax; run >= 1; run--) sum = (sum + (counts[run] as number)) / 2
   sum += registerCount * sigma((counts[0] as number) / registerCount)

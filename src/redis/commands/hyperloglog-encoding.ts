@@ -27,6 +27,9 @@ const denseSize = (registerCount * 6) / 8
 /** Redis' default of `hll-sparse-max-bytes`. */
 const sparseSizeMax = 3_000
 const sparseRunMax = 32
+/** A byte of the sparse encoding has at most four registers that are not zero. */
+const sparseCountMax = 4 * sparseSizeMax
+const runBits = 6
 
 const notValid: Refusal = { error: 'WRONGTYPE Key is not a valid HyperLogLog string value.' }
 const corrupted: Refusal = { error: 'INVALIDOBJ Corrupted HLL object detected' }
@@ -142,20 +145,64 @@ function isEarly(value: string): boolean {
 }
 
 export function encode(registers: Uint8Array): string {
-  return encodeSparse(registers) ?? encodeDense(registers)
+  const used: UsedRegisters = []
+  for (let index = 0; index < registerCount && used.length <= sparseCountMax; index++)
+    if (registers[index] !== 0) used.push((index << runBits) | (registers[index] as number))
+  return encodeSparse(used) ?? encodeDense(registers)
 }
 
-function encodeSparse(registers: Uint8Array): string | undefined {
+/** The registers that are not zero, in order. Each is its index, followed by `runBits` with its run. */
+export type UsedRegisters = number[]
+
+/** Undefined unless the string has the sparse encoding. */
+export function usedRegistersOf(value: string): UsedRegisters | undefined {
+  const used: UsedRegisters = []
+  const isSparse = value.startsWith(sparseMark) && value.length >= headerSize
+  return isSparse && readSparse(value, (index, run) => used.push((index << runBits) | run)) ? used : undefined
+}
+
+export function runOf(used: number): number {
+  return used & ((1 << runBits) - 1)
+}
+
+/** Returns false if the register has this run or a longer one already. */
+export function raiseUsed(used: UsedRegisters, index: number, run: number): boolean {
+  let at = 0
+  while (at < used.length && (used[at] as number) >> runBits < index) at++
+  const isUsed = at < used.length && (used[at] as number) >> runBits === index
+  if (isUsed && runOf(used[at] as number) >= run) return false
+  used.splice(at, Number(isUsed), (index << runBits) | run)
+  return true
+}
+
+export function encodeUsed(used: UsedRegisters): string {
+  return encodeSparse(used) ?? encodeDense(allRegistersOf(used))
+}
+
+function allRegistersOf(used: UsedRegisters): Uint8Array {
+  const registers = new Uint8Array(registerCount)
+  for (const register of used) registers[register >> runBits] = runOf(register)
+  return registers
+}
+
+/** Undefined if the registers do not fit into this encoding. */
+function encodeSparse(used: UsedRegisters): string | undefined {
   const codes: number[] = []
-  for (let index = 0, count = 1; index < registerCount; index += count) {
-    const run = registers[index] as number
-    const countMax = Math.min(registerCount - index, run === 0 ? registerCount : 4)
-    for (count = 1; count < countMax && registers[index + count] === run;) count++
-    if (run > 0) codes.push(0x80 | ((run - 1) << 2) | (count - 1))
-    else if (count <= 64) codes.push(count - 1)
-    else codes.push(0x40 | ((count - 1) >> 8), (count - 1) & 255)
-    if (run > sparseRunMax || headerSize + codes.length > sparseSizeMax) return undefined
+  const addZeros = (count: number): void => {
+    if (count > 64) codes.push(0x40 | ((count - 1) >> 8), (count - 1) & 255)
+    else if (count > 0) codes.push(count - 1)
   }
+  let end = 0
+  for (let at = 0, count = 1; at < used.length; at += count) {
+    const first = used[at] as number
+    if (runOf(first) > sparseRunMax) return undefined
+    for (count = 1; count < 4 && used[at + count] === first + (count << runBits);) count++
+    addZeros((first >> runBits) - end)
+    codes.push(0x80 | ((runOf(first) - 1) << 2) | (count - 1))
+    end = (first >> runBits) + count
+  }
+  addZeros(registerCount - end)
+  if (headerSize + codes.length > sparseSizeMax) return undefined
   return sparseMark + headerRest + String.fromCharCode(...codes)
 }
 
