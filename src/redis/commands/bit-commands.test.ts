@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { stepsOf } from '../../base/util/index.ts'
 import { start } from './execute.ts'
 
@@ -21,4 +22,16 @@ test('bits of a long string are counted, found and combined in steps', () => {
     for (; step.done !== true; count++) step = steps.next()
     assert.deepEqual([step.value, count > 10], [expected, true], line)
   }
+})
+
+test('BITCOUNT counts each range of bits, wherever it begins and ends within a word', () => {
+  const replica = new Replica()
+  const text = '\xff\x81\x00\x7e\xa5\x01\xfe\x80\x33\xff\x10\xc7\xff'
+  const bits = [...text].flatMap((byte) => [...byte.charCodeAt(0).toString(2).padStart(8, '0')])
+  replica.reply('SET', 'bits', text)
+  for (let first = 0; first < bits.length; first += 3)
+    for (let last = first; last < bits.length; last++) {
+      const count = bits.slice(first, last + 1).filter((bit) => bit === '1').length
+      assert.equal(replica.reply('BITCOUNT', 'bits', `${first}`, `${last}`, 'BIT'), count)
+    }
 })

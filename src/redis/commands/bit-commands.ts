@@ -1,4 +1,11 @@
-import { eachInSteps, latin1FromBytes, type Steps, StringMap, someInSteps } from '../../base/util/index.ts'
+import {
+  eachInSteps,
+  latin1FromBytes,
+  putLatin1,
+  type Steps,
+  StringMap,
+  someInSteps,
+} from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { setsBits, stores } from './event-rules.ts'
@@ -8,8 +15,9 @@ import { presets } from './presets.ts'
 
 const pageSize = 64 * 1024
 
-/** For each byte, how many of its bits are set. */
-const bitCounts = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length)
+/** For one step: a copy of a page, which can be read four bytes at a time. */
+const pageWords = new Int32Array(pageSize / 4)
+const pageBytes = new Uint8Array(pageWords.buffer)
 
 /** The bits [first, end). */
 interface Range {
@@ -81,10 +89,18 @@ function* pagesOf(keyspace: Keyspace, key: string, { first, end }: Range): Itera
 
 function countInPage({ value, first, end }: Page): number {
   let [offset, count] = [first, 0]
-  for (; offset < end && offset % 8 !== 0; offset++) count += bitAt(value, offset)
-  for (; offset + 8 <= end; offset += 8) count += bitCounts[value.charCodeAt(offset / 8)] as number
+  for (; offset < end && offset % 32 !== 0; offset++) count += bitAt(value, offset)
+  putLatin1(pageBytes, 0, value)
+  for (; offset + 32 <= end; offset += 32) count += bitCountOf(pageWords[offset >> 5] as number)
   for (; offset < end; offset++) count += bitAt(value, offset)
   return count
+}
+
+/** Adds up the bits in pairs, then in groups of four, and then in bytes. */
+function bitCountOf(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0
+  const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
+  return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
 }
 
 function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly string[]): Reply {
