@@ -1,12 +1,11 @@
 import { afterSteps, type Steps } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
+import type { Reply, ReplySink } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { adds, addsEntry, hasResult } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
-import { listOf } from './reply-list.ts'
-import { entriesIn, pack, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
+import { pack, saveState, showEntriesIn, stateOf } from './stream.ts'
 import { appendOnce } from './stream-idempotency.ts'
 import {
   firstId,
@@ -35,14 +34,14 @@ export const streamCommands: Readonly<Record<string, Command>> = {
   XRANGE: {
     ...read,
     arity: -4,
-    run: (keyspace, [key = '', first = '', last = '', ...options]) =>
-      range(keyspace, key, { first, last, options, isReverse: false }),
+    run: (keyspace, [key = '', first = '', last = '', ...options], out) =>
+      range(keyspace, key, { first, last, options, isReverse: false }, out),
   },
   XREVRANGE: {
     ...read,
     arity: -4,
-    run: (keyspace, [key = '', last = '', first = '', ...options]) =>
-      range(keyspace, key, { first, last, options, isReverse: true }),
+    run: (keyspace, [key = '', last = '', first = '', ...options], out) =>
+      range(keyspace, key, { first, last, options, isReverse: true }, out),
   },
   XTRIM: {
     ...removal,
@@ -129,6 +128,7 @@ function range(
   keyspace: Keyspace,
   key: string,
   { first, last, options, isReverse }: RangeArguments,
+  out: ReplySink,
 ): Reply | Steps<Reply> {
   const start = readBound(first, false)
   if (typeof start === 'object') return start
@@ -140,11 +140,9 @@ function range(
     countMax = parseIndex(options[i + 1] as string)
     if (countMax === undefined) return errors.notInteger
   }
-  const found: StreamRange = { first: start, last: end, isReverse }
-  if (countMax === undefined) return listOf(entriesIn(keyspace, key, found), showEntry)
-  if (keyspace.typeOf(key) === undefined) return []
-  if (countMax <= 0) return { noList: true }
-  return listOf(entriesIn(keyspace, key, { ...found, countMax }), showEntry)
+  if (countMax !== undefined && countMax <= 0)
+    return keyspace.typeOf(key) === undefined ? [] : { noList: true }
+  return showEntriesIn(keyspace, key, { first: start, last: end, isReverse, countMax }, out)
 }
 
 function setLastId(keyspace: Keyspace, [key = '', last = '', ...options]: readonly string[]): Reply {

@@ -1,10 +1,14 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
-import { parseDigits, type StreamEntry } from '../structures/index.ts'
-import type { Keyspace } from './keyspace.ts'
+import type { Reply, ReplySink } from '../codec/index.ts'
+import { parseDigits, type StreamEntries, type StreamEntry } from '../structures/index.ts'
+import type { Keyspace, Ranks } from './keyspace.ts'
 import { itemsOf, reversedItemsOf } from './pages.ts'
 import { heldBytesMax } from './reply-list.ts'
+import { showAll } from './shown-items.ts'
 import { firstId, lastId, showId } from './stream-ids.ts'
+
+/** So many entries are shown in one step. */
+const shownPageSize = 16
 
 /** A stream's metadata. */
 export interface StreamState {
@@ -80,19 +84,52 @@ export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly st
 export interface StreamRange {
   readonly first: string
   readonly last: string
-  readonly countMax?: number
+  readonly countMax?: number | undefined
   readonly isReverse?: boolean
 }
 
 /** The entries of the stream must not change meanwhile. */
 export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): Iterable<StreamEntry> {
-  const { first, last, countMax = Number.POSITIVE_INFINITY, isReverse = false } = range
   const entries = keyspace.entries(key)
-  const start = entries.rankOf(first)
-  const end = last === lastId ? entries.count : entries.rankOf(last, 'through')
-  return isReverse
-    ? reversedItemsOf(entries, Math.max(start, end - countMax), end)
-    : itemsOf(entries, start, Math.min(end, start + countMax))
+  const { first, end } = ranksOf(entries, range)
+  return range.isReverse === true ? reversedItemsOf(entries, first, end) : itemsOf(entries, first, end)
+}
+
+/** Writes the same entries into a reply, each as `showEntry` does. */
+export function showEntriesIn(
+  keyspace: Keyspace,
+  key: string,
+  range: StreamRange,
+  out: ReplySink,
+): Reply | Steps<Reply> {
+  const entries = keyspace.entries(key)
+  const { first, end } = ranksOf(entries, range)
+  const count = Math.max(0, end - first)
+  out.begin('list', count)
+  return showAll(out, count, (shownCount) => {
+    const size = Math.min(shownPageSize, count - shownCount)
+    const page =
+      range.isReverse === true
+        ? entries.slice(end - shownCount - size, end - shownCount).toReversed()
+        : entries.slice(first + shownCount, first + shownCount + size)
+    for (const { id, value } of page) {
+      const strings = unpack(value)
+      out.begin('list', 2)
+      out.text(showId(id))
+      out.begin('list', strings.length - 1)
+      for (let at = 1; at < strings.length; at++) out.text(strings[at] as string)
+    }
+    return size
+  })
+}
+
+function ranksOf(entries: StreamEntries, range: StreamRange): Ranks {
+  const { countMax = Number.POSITIVE_INFINITY } = range
+  const first = range.first === firstId ? 0 : entries.rankOf(range.first)
+  const end = range.last === lastId ? entries.count : entries.rankOf(range.last, 'through')
+  return range.isReverse === true
+    ? { first: Math.max(first, end - countMax), end }
+    : { first, end: Math.min(end, first + countMax) }
 }
 
 export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEntry | undefined {
