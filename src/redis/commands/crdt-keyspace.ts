@@ -506,6 +506,10 @@ export class CrdtKeyspace implements Keyspace {
     return this.#data.liveKeysOf(slot, this.nowMs)
   }
 
+  nextSlot(first: number): number {
+    return first
+  }
+
   *keyCount(): Steps<number> {
     let count = 0
     for (let slot = 0; slot < slotCount; slot++) {

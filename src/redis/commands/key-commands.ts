@@ -135,7 +135,11 @@ function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps
   const glob = Glob.parse(pattern)
   if ('error' in glob) return glob
   const found = new ReplyList()
-  for (let slot = 0; slot < slotCount && !found.isFull; slot++) {
+  for (
+    let slot = keyspace.nextSlot(0);
+    slot < slotCount && !found.isFull;
+    slot = keyspace.nextSlot(slot + 1)
+  ) {
     for (const keys of keyspace.keysOf(slot)) {
       if (yield* someInSteps(keys, (key) => glob.matches(key) && found.add(key))) break
       yield
@@ -205,13 +209,18 @@ function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
 /** Slots have about the same number of keys, so each key has about the same chance. */
 function* randomKey(keyspace: Keyspace): Steps<Reply> {
   const first = Math.floor(keyspace.random() * slotCount)
-  for (let i = 0; i < slotCount; i++) {
-    const keys: string[] = []
-    for (const page of keyspace.keysOf((first + i) % slotCount)) {
-      keys.push(...page)
-      yield
+  for (const [from, end] of [
+    [first, slotCount],
+    [0, first],
+  ] as const) {
+    for (let slot = keyspace.nextSlot(from); slot < end; slot = keyspace.nextSlot(slot + 1)) {
+      const keys: string[] = []
+      for (const page of keyspace.keysOf(slot)) {
+        keys.push(...page)
+        yield
+      }
+      if (keys.length > 0) return keys[Math.floor(keyspace.random() * keys.length)] as string
     }
-    if (keys.length > 0) return keys[Math.floor(keyspace.random() * keys.length)] as string
   }
   return null
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 
 test('a scan in steps returns every key once', () => {
@@ -64,4 +65,24 @@ test('random members of a large set are different ones, and each has about the s
   const popped = new Set<unknown>()
   while (member.run('EXISTS', 'set') === ':1') popped.add(member.reply('SPOP', 'set'))
   assert.equal(popped.size, 500)
+})
+
+test('SCAN, KEYS and RANDOMKEY visit only the slots of a consistent database that have keys', (t) => {
+  for (const count of [1, 40, 3_000]) {
+    const replica = new Replica()
+    const names = Array.from({ length: count }, (_, index) => `key:${index}`).sort()
+    for (const name of names) replica.reply('SET', name, '')
+    const keysOf = t.mock.method(replica.dataset.keyspace(0), 'keysOf')
+    const found: string[] = []
+    let cursor = '0'
+    do {
+      const [next, keys] = replica.reply('SCAN', cursor, 'COUNT', '7') as [string, string[]]
+      cursor = next
+      found.push(...keys)
+    } while (cursor !== '0')
+    assert.deepEqual(found.sort(), names)
+    assert.deepEqual((replica.reply('KEYS', '*') as string[]).toSorted(), names)
+    for (let i = 0; i < 10; i++) assert.ok(names.includes(replica.reply('RANDOMKEY') as string))
+    assert.ok(keysOf.mock.callCount() <= 2 * count + 10)
+  }
 })

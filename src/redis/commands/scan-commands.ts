@@ -40,6 +40,8 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
   const found = new ReplyList()
   let slot = Number(cursor)
   for (let seen = 0; slot < slotCount && seen < options.count && !found.isFull; slot++) {
+    slot = keyspace.nextSlot(slot)
+    if (slot === slotCount) break
     for (const keys of keyspace.keysOf(slot)) {
       seen += keys.length
       if (yield* someInSteps(keys, (key) => isWanted(key) && found.add(key))) break
