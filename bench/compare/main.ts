@@ -15,14 +15,15 @@ import { jobSuite } from './jobs.ts'
 import { kafkaSuites } from './kafka.ts'
 import { mixedSuite } from './mixed.ts'
 import { redisSuites } from './redis.ts'
+import { redisCommandSuites } from './redis-commands.ts'
 import { redisDataSuites } from './redis-data.ts'
-import { chartOfRows, type Row, tableOfRows } from './report.ts'
+import { chartOfRows, type Row, tableOfMeans, tableOfRows } from './report.ts'
 import { splitSuite } from './splits.ts'
 import { measureSuite, type Plan, type Suite } from './suite.ts'
 
 const usage = `npm run bench -- [options]
   --short                fewer rounds and shorter loads, on the same data
-  --rows etcd,redis-one  only these rows, or those whose names begin with these words; default: all
+  --rows etcd,redis-one  only these rows, or those whose names begin with these words; default: all but redis-commands
   --list                 shows the names of the rows
   --data 1               times the usual data: 100,000 or a million keys, and topics of 200 and 100 MB
   --rounds N             of each row; the median counts, and the order of the servers changes with each round
@@ -76,7 +77,7 @@ async function main(): Promise<void> {
     }
     console.error(`${rows.length} rows after ${Math.round(performance.now() / 1_000)} s`)
   }
-  console.log(tableOfRows(rows))
+  console.log(`${tableOfRows(rows)}\n\n${tableOfMeans(rows)}`)
   if (out === 'none' || rows.length === 0) return
   const result = { ...begin, versions, settings, rows, samples: taken.samples }
   const path = storeResult(out, 'compare', result)
@@ -112,6 +113,7 @@ function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments)
     ...kafkaSuites(plan),
     ...redisSuites(plan),
     ...redisDataSuites(plan),
+    ...(wanted.length === 0 ? [] : redisCommandSuites(plan)),
     mixedSuite(plan, false),
     mixedSuite(plan, true),
     splitSuite(plan),

@@ -8,6 +8,7 @@ import { startMinimal } from '../minimal/start.ts'
 import { measureJobWindow, openJobs } from '../redis-jobs.ts'
 import { type RedisLoad, runRedisBenchmark } from '../redis-parts.ts'
 import { redisRequests } from '../redis-requests.ts'
+import { measureSidekiq } from '../redis-sidekiq.ts'
 import type { Sample } from '../rounds.ts'
 import type { Side } from './report.ts'
 import { type MeasuredServers, redisPlaceOf, serversOf, startRedis, startWholeNode } from './servers.ts'
@@ -73,6 +74,7 @@ export function redisSuites(plan: Plan): Suite<Running>[] {
       works: [
         ...worksOf(['set', 'get', 'lpush', 'zadd'].map(plainLoad), [1, pipelined], ['one']),
         jobWork(plan, 'one'),
+        sidekiqWork(plan, 'one'),
         ...worksOf([...requestLoads, ...sized], [pipelined], ['one']),
       ],
     },
@@ -83,6 +85,8 @@ export function redisSuites(plan: Plan): Suite<Running>[] {
         ...worksOf(['set', 'get'].map(plainLoad), [1, pipelined], ['leader', 'follower']),
         jobWork(plan, 'leader'),
         jobWork(plan, 'follower'),
+        sidekiqWork(plan, 'leader'),
+        sidekiqWork(plan, 'follower'),
       ],
     },
   ]
@@ -171,6 +175,24 @@ function jobWork(plan: Plan, route: Route): Work<Running> {
     rounds: plan.rounds.quick,
     hasLimit: false,
     shown: [rateOf(`BullMQ jobs${words}`, 'jobsPerSecond')],
+    warmUp: measure,
+    measure,
+  }
+}
+
+function sidekiqWork(plan: Plan, route: Route): Work<Running> {
+  const { id, words } = routes[route]
+  const measure = async (running: Running): Promise<Sample> => {
+    const place = await running.placeOf(route)
+    const beforeMs = running.processorMs()
+    const sample = await measureSidekiq(place, clients, plan.load(3_000))
+    return { ...sample, cpuMicroseconds: (1_000 * (running.processorMs() - beforeMs)) / sample.jobs }
+  }
+  return {
+    id: `${id}-sidekiq`,
+    rounds: plan.rounds.quick,
+    hasLimit: false,
+    shown: [rateOf(`Sidekiq's requests for a job${words}`, 'jobsPerSecond')],
     warmUp: measure,
     measure,
   }

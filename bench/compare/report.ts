@@ -49,6 +49,20 @@ export function tableOfRows(rows: readonly Row[]): string {
   return markdownOf(head, cells)
 }
 
+/** The geometric mean of the ratios under each heading, and the worst of them. */
+export function tableOfMeans(rows: readonly Row[]): string {
+  const compared = rows.flatMap((row) => {
+    const ratio = ratioOf(row, 'quorate')
+    return ratio === undefined ? [] : [{ ...row, ratio }]
+  })
+  const cells = [...Map.groupBy(compared, ({ heading }) => heading)].map(([heading, theirs]) => {
+    const mean = Math.exp(theirs.reduce((sum, { ratio }) => sum + Math.log(ratio), 0) / theirs.length)
+    const worst = theirs.reduce((one, other) => (other.ratio < one.ratio ? other : one))
+    return [heading, mean.toFixed(2), `${worst.ratio.toFixed(2)}: ${worst.work}`]
+  })
+  return markdownOf(['rows', 'geometric mean', 'worst'], cells)
+}
+
 export function chartOfRows(rows: readonly Row[]): string {
   const compared = rows.filter(({ values }) => values.peer !== undefined)
   const bars = compared.map((row) => ({
