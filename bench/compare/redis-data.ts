@@ -1,7 +1,8 @@
 // What Redis data costs at real sizes: resident memory, a restart, and a cache at its `maxmemory`.
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProcessCluster } from '../../test/processes/harness.ts'
-import { processorMs } from '../../test/support/processes.ts'
+import { anonymousBytes, processorMs } from '../../test/support/processes.ts'
 import { type RedisPlace, withRedis } from '../../test/support/redis-client.ts'
 import { fillRedis, infoNumberAt, type KeyShape, keyShapes, startWithKeys } from '../redis-keys.ts'
 import { runRedisBenchmark } from '../redis-parts.ts'
@@ -24,12 +25,14 @@ interface OneNode extends MeasuredServers {
 }
 
 const mebibyte = 2 ** 20
+const idleMs = 60_000
 const restartMsMax = 600_000
 
 export function redisDataSuites(plan: Plan): Suite[] {
   const count = plan.data(1_000_000)
   const keysSuite = suiteWithoutServers(`Redis with ${count.toLocaleString('en')} keys, one node`, [
     ...Object.entries(keyShapes).map(([name, shape]) => memoryWork(plan, name, shape, count)),
+    idleWork(plan, count),
     restartWork(plan, count),
   ])
   // Redis needs the first 4 MiB for itself and its clients.
@@ -62,6 +65,24 @@ function memoryWork(plan: Plan, name: string, shape: KeyShape, count: number): W
     shown: [
       { work: `resident memory, ${shape.words}`, metric: 'residentMiB', unit: ' MiB' },
       { work: 'what each of them adds', metric: 'residentBytesPerKey', unit: ' B' },
+    ],
+    measure: (_, side) => withNode(plan, side, measure),
+  }
+}
+
+/** V8 returns the heap of a load only after some time without one. */
+function idleWork(plan: Plan, count: number): Work<Servers> {
+  const measure = async ({ cluster, place }: OneNode): Promise<Sample> => {
+    await fillRedis(place, keyShapes.string, count)
+    await sleep(idleMs)
+    return { anonymousMiB: anonymousBytes(cluster.node(0).servingPid()) / mebibyte }
+  }
+  return {
+    id: 'redis-idle-memory',
+    rounds: plan.rounds.large,
+    hasLimit: false,
+    shown: [
+      { work: 'anonymous memory, the strings after an idle minute', metric: 'anonymousMiB', unit: ' MiB' },
     ],
     measure: (_, side) => withNode(plan, side, measure),
   }

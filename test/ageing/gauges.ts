@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { join, relative } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { paginateListObjectsV2, type S3Client } from '@aws-sdk/client-s3'
-import { processorMs, processTree } from '../support/processes.ts'
+import { anonymousBytes, processorMs, processTree } from '../support/processes.ts'
 import { type AgeingNode, backupPrefix } from './nodes.ts'
 import type { Sample } from './verdict.ts'
 
@@ -86,11 +86,6 @@ export async function readStore(client: S3Client): Promise<Reading> {
     parts.objects += page.KeyCount ?? 0
   }
   return { subject: 'backup', measure: 'store', value, parts }
-}
-
-function anonymousBytes(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  return 1024 * Number(/RssAnon:\s+(\d+) kB/.exec(status)?.[1] ?? Number.NaN)
 }
 
 /** probe.cjs is at the other end. */

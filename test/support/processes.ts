@@ -54,6 +54,12 @@ export function residentBytes(pid: number): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? Number.NaN) * 1024
 }
 
+/** Resident memory in bytes, without the pages of files, which the kernel shares and can drop. */
+export function anonymousBytes(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+  return Number(/RssAnon:\s+(\d+) kB/.exec(status)?.[1] ?? Number.NaN) * 1024
+}
+
 /** A process and all its descendants, parents before children. */
 export function processTree(root: number): number[] {
   const parents = new Map<number, number>()
