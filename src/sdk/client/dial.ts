@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { connect, type Socket } from 'node:net'
+import { connect, isIP, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import type { Endpoint } from './endpoints.ts'
 
@@ -61,8 +61,15 @@ export function tlsOptionsOf({ ca, cert, key, serverName }: ClientTlsOptions): C
     ...(ca !== undefined && { ca: pem(ca), allowPartialTrustChain: true }),
     ...(cert !== undefined && { cert: pem(cert) }),
     ...(key !== undefined && { key: pem(key) }),
-    ...(serverName !== undefined && { servername: serverName }),
+    ...(serverName !== undefined && identityOptionsOf(serverName)),
   }
+}
+
+/** TLS sends only a name to the server, and Node throws for an address in its place. The certificate must have either. */
+function identityOptionsOf(serverName: string): ConnectionOptions {
+  if (isIP(serverName) === 0) return { servername: serverName }
+  const { checkServerIdentity } = process.getBuiltinModule('node:tls')
+  return { checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate) }
 }
 
 function pem(given: string | Uint8Array | URL): string | Buffer {

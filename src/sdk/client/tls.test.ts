@@ -14,7 +14,7 @@ const authority = {
 }
 const server = createCertificate({
   name: 'server',
-  hosts: ['db.internal'],
+  hosts: ['db.internal', '192.0.2.7'],
   use: 'server',
   authority,
   ...validity,
@@ -47,6 +47,8 @@ test('the client uses TLS, and trusts only a server with the right name and auth
   const cases: readonly [RegExp | undefined, Parameters<typeof connect>[1]][] = [
     [undefined, { tls: { ca, ...identity, serverName: 'db.internal' } }],
     [undefined, { tls: { ca: authority.certificate, ...identity, serverName: 'db.internal' } }],
+    [undefined, { tls: { ca, ...identity, serverName: '192.0.2.7' } }],
+    [/does not match/, { tls: { ca, ...identity, serverName: '192.0.2.8' } }],
     [/does not match/, { tls: { ca, ...identity } }],
     [/certificate/, { tls: { ...identity, serverName: 'db.internal' } }],
     [/may not speak HTTP\/2, or only with TLS/, {}],
