@@ -130,9 +130,12 @@ class JsonReader {
     this.#position = start
     while (this.#position < end) {
       if (this.#match(escapeOrPlain) !== '') continue
-      const isEscape = this.#text[this.#position] === '\\'
-      if (isEscape) this.#position++
-      throw this.#unexpected(isEscape ? 'in string escape code' : 'in string literal')
+      const at = this.#position
+      if (this.#text[at] !== '\\') throw this.#unexpected('in string literal')
+      const sequence = this.#text.slice(at, Math.min(end, at + (this.#text[at + 1] === 'u' ? 6 : 2)))
+      throw new JsonError(
+        sequence.length < 2 ? 'unexpected EOF' : `invalid escape sequence \`${sequence}\` in string`,
+      )
     }
   }
 
