@@ -27,7 +27,13 @@ const authority = {
   ...createCertificate({ name: 'authority', hosts: [], use: 'authority', ...validity }),
 }
 // Webhooks also use it as clients.
-const server = createCertificate({ name: 'server', hosts: [host], use: 'member', authority, ...validity })
+const server = createCertificate({
+  name: 'server',
+  hosts: [host, 'localhost'],
+  use: 'member',
+  authority,
+  ...validity,
+})
 const client = createCertificate({ name: 'client', hosts: [], use: 'client', authority, ...validity })
 const file = (name: string, content: string): string => {
   const path = join(directory, name)
@@ -89,13 +95,14 @@ test('etcdctl through a Unix socket', async () => {
   assert.equal(await run('etcdctl', [`--endpoints=${socket}`, ...files, 'put', 'e', 'f']), 'OK\n')
 })
 
-test('etcd3', async () => {
+test('etcd3', { timeout: deadlineMs }, async () => {
   const credentials = {
     rootCertificate: Buffer.from(authority.certificate),
     privateKey: Buffer.from(client.key),
     certChain: Buffer.from(client.certificate),
   }
-  const etcd3 = new Etcd3({ hosts: `https://${host}:${etcd}`, credentials })
+  // grpc-js passes the host to Node as the name of the server, and Node 26 refuses an address there.
+  const etcd3 = new Etcd3({ hosts: `https://localhost:${etcd}`, credentials })
   const watcher = await etcd3.watch().key('c').create()
   const event = new Promise((resolve) => watcher.once('put', (kv) => resolve(kv.value.toString())))
   await etcd3.put('c').value('d')
