@@ -19,7 +19,7 @@ export interface BatchInput {
   readonly from?: Date | number | undefined
   /** Only records with an earlier timestamp, except in tables with a `time` of their own. It must not be in the future. */
   readonly until?: Date | number | undefined
-  /** You know that no deleted record is in the range. Without this, a job fails if nothing shows that they are older than `from`. */
+  /** You know that no deleted record is in the range. Otherwise a job fails unless it finds that out itself. */
   readonly deletedAreOlder?: boolean | undefined
   /** Of a topic that is named here, only these ranges are read. */
   readonly offsets?: readonly OffsetRange[] | undefined

@@ -1,4 +1,13 @@
-import type { Opened } from './journal.ts'
+import type { OffsetRange } from './contract.ts'
+
+/** The offsets that a job has found for its request. */
+export interface JobInput {
+  /** Of all partitions of the source topics. */
+  readonly ranges: readonly OffsetRange[]
+  readonly topicIds: Readonly<Record<string, string>>
+  /** The topics whose ranges begin where the records of the job's `from` do. Entries of 0.3.0 and earlier lack this. */
+  readonly topicsFromTime?: readonly string[] | undefined
+}
 
 /** All records of a partition before `offset` are older than `fromMs`. */
 interface Start {
@@ -14,8 +23,7 @@ export class EarlierStarts {
   /** By topic id and partition. */
   readonly #starts = new Map<string, Start[]>()
 
-  add({ request: { fromMs }, ranges, topicIds, topicsFromTime = [] }: Opened): void {
-    if (fromMs === undefined) return
+  add(fromMs: number, { ranges, topicIds, topicsFromTime = [] }: JobInput): void {
     for (const { topic, partition, start } of ranges) {
       if (!topicsFromTime.includes(topic)) continue
       const starts = this.#starts.getOrInsert(`${topicIds[topic]}-${partition}`, [])

@@ -10,8 +10,7 @@ import {
 import type { NewRecord } from '../../kafka/codec/index.ts'
 import type { Outline } from '../plan/index.ts'
 import { onceKnown } from '../worker/index.ts'
-import type { OffsetRange } from './contract.ts'
-import { EarlierStarts } from './earlier-starts.ts'
+import { EarlierStarts, type JobInput } from './earlier-starts.ts'
 import type { Request } from './request.ts'
 
 const format = 1
@@ -24,7 +23,7 @@ export interface Reading extends Pick<ReadOptions, 'decompress'> {
 }
 
 /** The first one counts, and after its job was cancelled the next one. */
-export interface Opened {
+export interface Opened extends JobInput {
   readonly kind: 'opened'
   /** Random. It is part of the names of all that is temporary. */
   readonly id: string
@@ -35,11 +34,6 @@ export interface Opened {
   readonly outline?: Outline | undefined
   readonly outputs?: readonly string[] | undefined
   readonly request: Request
-  /** Of all partitions of the source topics. */
-  readonly ranges: readonly OffsetRange[]
-  readonly topicIds: Readonly<Record<string, string>>
-  /** The topics whose ranges begin where the records of `request.fromMs` do. Entries of 0.3.0 and earlier lack this. */
-  readonly topicsFromTime?: readonly string[] | undefined
   readonly revision?: number | undefined
 }
 
@@ -114,7 +108,8 @@ export class Journal {
     if (this.#isEmpty) this.isForeign = !/^\{"format":\d+,"kind":/.test((value && utf8Decode(value)) ?? '')
     this.#isEmpty = false
     const entry = entryOf(value)
-    if (entry?.kind === 'opened') this.earlierStarts.add(entry)
+    if (entry?.kind === 'opened' && entry.request.fromMs !== undefined)
+      this.earlierStarts.add(entry.request.fromMs, entry)
     if (key === undefined || utf8Decode(key) !== this.job) return
     if (entry === undefined) {
       const text = `offset ${offset} of ${this.topic} is no entry of a batch job in format ${format}`

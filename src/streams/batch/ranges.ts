@@ -9,7 +9,7 @@ import {
 import type { Plan, SourceStage } from '../plan/index.ts'
 import { type Bounds, findTopics, isSame } from '../worker/index.ts'
 import type { OffsetRange } from './contract.ts'
-import type { EarlierStarts } from './earlier-starts.ts'
+import type { EarlierStarts, JobInput } from './earlier-starts.ts'
 import type { Opened } from './journal.ts'
 import { invalid, type Request } from './request.ts'
 
@@ -30,7 +30,7 @@ export async function findRanges(
   plan: Plan,
   request: Request,
   deleted: DeletedRecords,
-): Promise<Pick<Opened, 'ranges' | 'topicIds' | 'topicsFromTime'>> {
+): Promise<JobInput> {
   const { fromMs, offsets, keys } = request
   const sources = sourcesOf(plan).map(({ topic }) => topic)
   for (const { topic } of [...offsets, ...keys])
