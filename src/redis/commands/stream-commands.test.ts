@@ -91,3 +91,13 @@ test('the reply for a stream that is named very often is bounded', (t) => {
   const { named } = member.reply('XREAD', 'STREAMS', ...names, ...ids) as { named: readonly unknown[] }
   assert.equal(named.length, 2 * 551)
 })
+
+test('a range of several pages has each entry once, in both directions', () => {
+  const replica = new Replica()
+  const entries = Array.from({ length: 50 }, (_, at) => [`${at + 1}-0`, ['n', `${at}`]] as const)
+  for (const [id, fields] of entries) replica.reply('XADD', 's', id, ...fields)
+  assert.deepEqual(replica.reply('XRANGE', 's', '3', '+', 'COUNT', '35'), entries.slice(2, 37))
+  assert.deepEqual(replica.reply('XREVRANGE', 's', '48', '-', 'COUNT', '35'), entries.slice(13, 48).reverse())
+  assert.deepEqual(replica.reply('XREVRANGE', 's', '+', '-'), entries.toReversed())
+  assert.deepEqual(replica.reply('XRANGE', 's', '9', '3'), [])
+})
