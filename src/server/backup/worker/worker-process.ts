@@ -9,6 +9,9 @@ import { isQuorateError, messageOf, stackOf } from '../../../base/util/index.ts'
 import type { BackupEvent } from '../store/index.ts'
 import type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-messages.ts'
 
+/** The data passes through buffers. Yet V8 would keep doubling the young generation, to several times the live memory. */
+const semiSpaceMiBMax = 4
+
 export interface WorkerHost {
   readonly calls: NodeCalls
   readonly time: Time
@@ -37,7 +40,7 @@ async function runProcess(
   signal.throwIfAborted()
   const { fork } = process.getBuiltinModule('node:child_process')
   const child = fork(programPath(), [JSON.stringify(order)], {
-    execArgv: [],
+    execArgv: [`--max-semi-space-size=${semiSpaceMiBMax}`],
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
