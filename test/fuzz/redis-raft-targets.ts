@@ -1,7 +1,7 @@
 // What members send each other about the consistent Redis databases, and what they store of them.
 
 import { ByteReader, finish } from '../../src/base/util/index.ts'
-import { Request } from '../../src/redis/server/index.ts'
+import { batchOf, type Client, Request } from '../../src/redis/server/index.ts'
 import { type LogRecord, partsOf, RedisMachine } from '../../src/redis-raft/log/index.ts'
 import * as messages from '../../src/redis-raft/service/messages.ts'
 import { Replica } from '../support/redis-replica.ts'
@@ -52,28 +52,28 @@ export function redisRaftTargets(): FuzzTarget[] {
 }
 
 function callTargets(): FuzzTarget[] {
-  const call = {
-    batches: [{ isTransaction: true, requests: [new Request(['GET', 'a']), new Request(['EVAL', '', '0'])] }],
-    ...({
-      databaseNumber: 1,
-      version: 3,
-      name: 'app',
-      watchCount: 1,
-      clientId: 9,
-      remote: 'host:1',
-    } as const),
-    user: 'ann',
+  const client = {
+    version: 3,
+    name: 'app',
+    link: { id: 9, remote: 'host:1' },
+    login: { accessCount: 5 },
+    status: { isNoTouch: true },
     isInternal: false,
-    isStructured: true,
-    isJoined: false,
     isNoLoop: true,
-    isNoTouch: true,
     tracksScripts: false,
+  }
+  const call = {
+    client: client as Client,
+    batches: [batchOf([new Request(['GET', 'a']), new Request(['EVAL', '', '0'])], true)],
+    databaseNumber: 1,
+    watchCount: 1,
+    user: 'ann',
+    form: 'structured',
     isResumed: true,
     slotEnd: 0,
     hasDatabaseZero: true,
-    accessCount: 5,
-  }
+    lateSinceMs: undefined,
+  } as const
   const head = { group: 1, node: 2n, run: 7, term: 3, number: 4 }
   const uses = Uint8Array.of(1, 2, 97, 98, 15, 0)
   const replies = [null, 'text', [1, { double: 1.5 }], { error: 'ERR no' }]
@@ -96,8 +96,8 @@ function callTargets(): FuzzTarget[] {
     },
     {
       name: 'redis.call-response',
-      seeds: [true, false].map((isStructured) =>
-        finish(messages.encodeReplies(replies, { ...call, isStructured })),
+      seeds: (['structured', undefined] as const).map((form) =>
+        finish(messages.encodeReplies(replies, { ...call, form })),
       ),
       read: messages.readResponse,
       refusals,

@@ -4,7 +4,7 @@ import { finish } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { CrdtKeyspace } from '../../redis/commands/index.ts'
 import { CrdtMap, casActor } from '../../redis/crdt/index.ts'
-import { type Batch, type Database, Request } from '../../redis/server/index.ts'
+import { type Batch, batchOf, type Database, Request } from '../../redis/server/index.ts'
 import { CasRequests } from './index.ts'
 
 /** A node whose proposals are always chosen. */
@@ -32,7 +32,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
   })
   return (line) => {
     const requests = line.split('; ').map((request) => new Request(request.split(' ')))
-    const batch = { requests, isTransaction: requests.length > 1 }
+    const batch = batchOf(requests, requests.length > 1)
     return cas.isNeeded(batch) ? cas.run(batch, { dryRun, watchedKeys: [], isWatchBroken: false }) : undefined
   }
 }

@@ -122,7 +122,7 @@ export class Router implements Store {
 
   #mustSplit(request: Request): boolean {
     if (!request.command.flags.has('splittable') || request.args.length < 3) return false
-    return this.#options.needsMajority({ requests: [request], isTransaction: false })
+    return this.#options.needsMajority(request)
   }
 
   /** Undefined: the transaction runs on this node. */

@@ -128,10 +128,10 @@ export class Coordinator implements Store {
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
     const trial = (): Verdict => cas.try(batch, executor, this.#options.database)
-    const only = batch.isTransaction ? undefined : batch.requests[0]
+    const only = batch.isTransaction ? undefined : batch
     const verdict =
-      only?.command.kind === 'script' && runsInAttempts(executor.client)
-        ? yield* inAttempts<Verdict>(executor.client, only, trial, (reply) => ({ kind: 'refused', reply }))
+      only?.command.kind === 'script' && runsInAttempts(executor)
+        ? yield* inAttempts<Verdict>(executor, only, trial, (reply) => ({ kind: 'refused', reply }))
         : trial()
     switch (verdict.kind) {
       case 'refused':

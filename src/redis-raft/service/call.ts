@@ -4,13 +4,8 @@ import type { RedisMachine } from '../log/index.ts'
 
 /** A pipeline on its way to the leader. */
 export interface Call extends PipelineCall {
-  readonly clientId: number
-  readonly remote: string
+  /** As of its arrival. */
   readonly user: string | undefined
-  /** See `Login.accessCount`. */
-  readonly accessCount: number
-  /** It comes from the node itself, and needs no permission. */
-  readonly isInternal: boolean
   /** The node of the client knows that database 0 is consistent. */
   readonly hasDatabaseZero: boolean
   /** It may block, and has waited before. So its client may have left long after it sent the request. */
@@ -18,7 +13,7 @@ export interface Call extends PipelineCall {
   /** The end of the shard's slots, as the node of the client knows it. 0 for the unsharded databases. */
   readonly slotEnd: number
   /** When a late write was sent, on this node's clock. It ends in `retry` if it could undo a write that has run since then. */
-  readonly lateSinceMs?: number
+  readonly lateSinceMs: number | undefined
 }
 
 /** The end of an attempt. `retry`: it has had no effect, and never will. `unknown`: it may have. */
@@ -47,8 +42,7 @@ export function passOn<Result>(
 
 export function mayBlock({ batches }: Call): boolean {
   const first = batches[0]
-  const kind = first?.isTransaction === false ? first.requests[0]?.command.kind : undefined
-  return kind === 'blocking' || kind === 'wait'
+  return first?.isTransaction === false && first.mayBlock
 }
 
 export function mayWrite({ batches }: Call): boolean {
@@ -70,7 +64,10 @@ export function whileValid<Result>(
   return isSteps(work) ? resumeWhileValid(work, isValid) : work
 }
 
-function* resumeWhileValid<Result>(steps: Steps<Result>, isValid: () => boolean): Steps<Result | 'retry'> {
+export function* resumeWhileValid<Result>(
+  steps: Steps<Result>,
+  isValid: () => boolean,
+): Steps<Result | 'retry'> {
   while (isValid()) {
     const step = steps.next()
     if (step.done === true) return step.value

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { outagesOf } from '../../base/outages/index.ts'
-import { alone, executeOn, Request } from '../../redis/server/index.ts'
-import { type CallingClient, ClientStore, type Routes } from './client-store.ts'
+import { type Client, executeOn, Request } from '../../redis/server/index.ts'
+import { ClientStore, type Routes } from './client-store.ts'
 
 test('after a stall, a blocking pop does not run if the end of its connection is read right after it', async () => {
-  const client = { databaseNumber: 0, login: {}, link: {}, hasLeft: false }
+  const client = { databaseNumber: 0, login: {}, link: {}, server: {}, hasLeft: false }
   const routes = {
     time: {
       monotonicMs: () => 0,
@@ -17,8 +17,8 @@ test('after a stall, a blocking pop does not run if the end of its connection is
     leadership: () => assert.fail('the pop looks for the leader'),
   }
   outagesOf((routes as unknown as Routes).time).ticked(-1_000, 100)
-  const store = new ClientStore(routes as unknown as Routes, client as unknown as CallingClient)
-  assert.deepEqual(await executeOn(store, [alone(new Request(['BLPOP', 'jobs', '0']))]), [
+  const store = new ClientStore(routes as unknown as Routes, client as unknown as Client)
+  assert.deepEqual(await executeOn(store, [new Request(['BLPOP', 'jobs', '0'])]), [
     { error: 'ERR The connection has ended while this node stalled. Nothing was changed.' },
   ])
 })

@@ -6,6 +6,7 @@ import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
   type Batch,
+  type Client,
   type ConsistentDatabases,
   type ConsistentStore,
   executeOn,
@@ -13,7 +14,7 @@ import {
   Request,
 } from '../../redis/server/index.ts'
 import type { Group, QuorateNode } from '../../replication/groups/index.ts'
-import { type CallingClient, ClientStore } from './client-store.ts'
+import { ClientStore } from './client-store.ts'
 import { createGroup, firstVoters, groupEntryName, redisGroupNumber } from './group-entry.ts'
 import { readMessage, turnAway, writeMessage } from './messages.ts'
 import { RedisGroup, type RedisGroupOptions } from './redis-group.ts'
@@ -112,7 +113,7 @@ export class ConsistentRedis implements ConsistentDatabases {
     return this.routes.isConsistent(databaseNumber)
   }
 
-  storeFor(client: CallingClient): ConsistentStore {
+  storeFor(client: Client): ConsistentStore {
     return withStreamEnds(new ClientStore(this.routes, client), () => this.group?.isOnlyVoter !== true)
   }
 
@@ -122,21 +123,13 @@ export class ConsistentRedis implements ConsistentDatabases {
     requests: readonly (readonly string[])[],
     isTransaction = false,
   ): Promise<readonly Reply[]> {
-    const store = this.storeFor({
-      databaseNumber,
-      version: 2,
-      name: '',
-      isReadOnly: false,
-      isInternal: true,
-      hasLeft: false,
-      login: this.#options.server.loginOf(undefined, true),
-      gone: new AbortController().signal,
-      link: { id: 0, remote: '', close: () => undefined },
-    })
+    const { server } = this.#options
+    const client = server.proxyClient(0, '', server.loginOf(undefined, true))
+    client.databaseNumber = databaseNumber
+    client.isInternal = true
+    const store = this.storeFor(client)
     const parsed = requests.map((args) => new Request(args))
-    const batches: readonly Batch[] = isTransaction
-      ? [{ requests: parsed, isTransaction }]
-      : parsed.map((request) => ({ requests: [request], isTransaction }))
+    const batches: readonly Batch[] = isTransaction ? [{ requests: parsed, isTransaction }] : parsed
     const replies: Reply[] = []
     while (replies.length < batches.length)
       for (const reply of await executeOn(store, batches.slice(replies.length), 'structured'))

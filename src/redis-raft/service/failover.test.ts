@@ -4,7 +4,7 @@ import { lineOf, Story } from '../../../test/support/consistent-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
-import { StandIn } from '../../redis/server/index.ts'
+import { PipelineRun, WatchedKeys } from '../../redis/server/index.ts'
 
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
   const story = await Story.begin()
@@ -31,7 +31,7 @@ test('a transaction can change the database and the connection, on the leader an
 test('each request of a pipeline serves blocked clients and meets the memory limit by itself', async (t) => {
   const story = await Story.begin()
   const [leader] = story.roles
-  const { mock } = t.mock.method(StandIn.prototype, 'run')
+  const { mock } = t.mock.method(PipelineRun.prototype, 'start')
   const [send, worker] = [await story.clientAt(leader), await story.clientAt(leader)]
   // The requests behind a blocked one arrive before it ends, and so form one pipeline.
   const pipeline = async (...commands: readonly string[]): Promise<string> =>
@@ -205,10 +205,10 @@ test('the leader drops a watch whose connection ended while it was on its way', 
   const [, follower] = story.roles
   const [watcher, operator] = [await story.clientAt(follower), await story.clientAt(follower)]
   const id = (await story.end(watcher('client id'))).slice(1)
-  const runs = t.mock.method(StandIn.prototype, 'run').mock
+  const watches = t.mock.method(WatchedKeys.prototype, 'add').mock
   story.isolate(follower, 'deaf')
   const lost = assert.rejects(watcher('watch w'), { code: 'connection-lost' })
-  const isWatched = (): boolean => runs.calls.some((call) => (call.this as StandIn).isWatching)
+  const isWatched = (): boolean => watches.calls.some((call) => (call.this as WatchedKeys).requestCount > 0)
   while (!isWatched()) await story.pass(1)
   assert.equal(await story.end(operator(`client kill id ${id}`)), ':1')
   story.cluster.network.heal()

@@ -1,24 +1,28 @@
-import type { Batch } from '../../redis/server/index.ts'
+import type { Batch, Request } from '../../redis/server/index.ts'
 
 /** The list is made in one step. */
 const keyCountMax = 2_048
+/** A script declares keys that it may never use, so only its first one counts. */
+const firstOfScript = [3, 3, 1] as const
+const noKeys: readonly string[] = []
 
 /** Returns the keys that these batches will probably look up first, in their order. Only the speed depends on it. */
 export function firstKeysOf(batches: readonly Batch[]): readonly string[] {
+  const only = batches.length === 1 ? batches[0] : undefined
+  if (only?.isTransaction === false && only.command.data?.keys?.[1] === 1) return noKeys
   const keys: string[] = []
-  for (let at = 0; at < batches.length; at++) {
-    const { requests } = batches[at] as Batch
-    for (let index = 0; index < requests.length; index++) {
-      const { args, command } = requests[index] as Batch['requests'][number]
-      // A script declares keys that it may never use, so only its first one counts.
-      const range = command.kind === 'script' ? firstOfScript : command.data?.keys
-      if (range === undefined) continue
-      const last = Math.min(args.length - 1, range[1] < 0 ? args.length + range[1] : range[1])
-      for (let key = range[0]; key <= last; key += range[2])
-        if (keys.push(args[key] as string) === keyCountMax) return keys
-    }
+  for (let at = 0; at < batches.length && keys.length < keyCountMax; at++) {
+    const batch = batches[at] as Batch
+    if (!batch.isTransaction) addKeys(batch, keys)
+    else for (const request of batch.requests) addKeys(request, keys)
   }
   return keys
 }
 
-const firstOfScript = [3, 3, 1] as const
+function addKeys({ args, command }: Request, keys: string[]): void {
+  const range = command.kind === 'script' ? firstOfScript : command.data?.keys
+  if (range === undefined) return
+  const last = Math.min(args.length - 1, range[1] < 0 ? args.length + range[1] : range[1])
+  for (let at = range[0]; at <= last && keys.length < keyCountMax; at += range[2])
+    keys.push(args[at] as string)
+}

@@ -1,7 +1,15 @@
 import type { Time } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { RedisServer, Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
+import {
+  type Engine,
+  PipelineRun,
+  type RedisServer,
+  type Replies,
+  type Request,
+  WatchedKeys,
+  type Work,
+} from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { type Call, hasMissedSplit, whileValid } from './call.ts'
 import type { Replica } from './replica.ts'
@@ -15,8 +23,9 @@ export const diskFull: Reply = {
  * clients of an only voter whose disk is full.
  */
 export class FollowerReads {
-  /** For their stand-ins. */
-  readonly server: ServerState
+  readonly engine: Engine
+  /** Always empty: a client with a watch reads at the leader. */
+  readonly #watched: WatchedKeys
   readonly #replica: Replica
   readonly #machine: RedisMachine
   readonly #time: Time
@@ -26,7 +35,8 @@ export class FollowerReads {
     this.#replica = replica
     this.#machine = machine
     this.#time = time
-    this.server = server.stateOn({
+    this.#watched = new WatchedKeys(server.state.turns)
+    this.engine = server.engineOn({
       databaseOf: replica.databases(({ command }) => (command.access === 'write' ? diskFull : undefined)),
       watch: () => replica.dataset.watch(() => time.wallMs()),
       peers: {
@@ -49,17 +59,27 @@ export class FollowerReads {
   }
 
   /** `retry`: an entry was applied while the reads paused. */
-  run(call: Call, standIn: StandIn): Replies | 'retry' | Promise<readonly Reply[] | 'retry'> {
-    return this.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call, standIn))
+  run(call: Call): Replies | 'retry' | Promise<readonly Reply[] | 'retry'> {
+    return call.client.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call))
   }
 
-  #run(call: Call, standIn: StandIn): Replies | 'retry' | Steps<Replies | 'retry'> {
+  #run(call: Call): Replies | 'retry' | Steps<Replies | 'retry'> {
     const machine = this.#machine
     const { changeCount } = machine
     const isValid = (): boolean =>
       machine.isExact && machine.changeCount === changeCount && !hasMissedSplit(call, machine)
     if (machine.isExact) this.#replica.begin(Math.max(machine.timeMs, Math.floor(this.#time.wallMs())), false)
-    return whileValid<Replies>(() => standIn.run(call, () => true), isValid)
+    return whileValid<Replies>(() => this.start(call, () => true), isValid)
+  }
+
+  /** Begins a call on the data as it is. See `PipelineRun`. */
+  start(call: Call, goesOn: () => boolean): Work {
+    return new PipelineRun(call, {
+      engine: this.engine,
+      watched: this.#watched,
+      waiter: undefined,
+      goesOn,
+    }).start()
   }
 }
 

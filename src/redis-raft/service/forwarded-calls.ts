@@ -1,14 +1,21 @@
 import type { Time } from '../../base/io/index.ts'
 import { afterSteps, isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
-import { type RedisServer, StandIn } from '../../redis/server/index.ts'
-import type { Call, Outcome } from './call.ts'
+import type { RedisServer } from '../../redis/server/index.ts'
+import { BlockedCall } from './blocked-call.ts'
+import { mayBlock, type Outcome } from './call.ts'
 import type { Leadership } from './leadership.ts'
-import { type NumberedCall, type ReceivedMessage, writeResponses, writeStatus } from './messages.ts'
-import { StandIns } from './stand-ins.ts'
+import {
+  type NumberedCall,
+  type ReceivedCall,
+  type ReceivedMessage,
+  writeResponses,
+  writeStatus,
+} from './messages.ts'
+import { callOf, ProxyClients } from './proxy-clients.ts'
 
 export interface ForwardedCallsOptions {
   readonly leadership: Leadership
-  readonly server: Pick<RedisServer, 'loginOf'>
+  readonly server: Pick<RedisServer, 'loginOf' | 'proxyClient' | 'state'>
   readonly time: Time
   /** By run: no attempt up to this one may begin any more. It outlasts the leadership. */
   readonly fences: Map<number, number>
@@ -22,7 +29,7 @@ interface Origin {
   readonly run: number
   /** By sequence. */
   readonly attempts: Map<number, Attempt>
-  readonly standIns: StandIns
+  readonly proxies: ProxyClients
 }
 
 /** Gives an RPC the response to one call, once. Returns false if it has no room, and has sent `pending` instead. */
@@ -30,8 +37,8 @@ type Respond = (response: Uint8Array) => boolean
 type Reject = (error: unknown) => void
 
 interface Attempt {
-  /** Undefined until its call is decoded. */
-  standIn: StandIn | undefined
+  /** Undefined until its call is decoded, and if that cannot block. */
+  blocked: BlockedCall | undefined
   hasLeft: boolean
   /** That of the RPC that waits for this attempt. */
   respond: Respond | undefined
@@ -66,7 +73,7 @@ export class ForwardedCalls {
       return new Promise((resolve, reject) => this.#receive(origin, number, dated, whole(resolve), reject))
     }
     if (type === 'unwatch') {
-      origin.standIns.unwatch(number)
+      origin.proxies.unwatch(number)
       return writeStatus('retry')
     }
     const attempt = origin.attempts.get(number)
@@ -80,7 +87,7 @@ export class ForwardedCalls {
   tick(): void {
     const nowMs = this.#options.time.monotonicMs()
     for (const origin of this.#origins.values()) {
-      if (!this.#options.isReachable(origin.node)) origin.standIns.clear()
+      if (!this.#options.isReachable(origin.node)) origin.proxies.clear()
       for (const [sequence, attempt] of origin.attempts) {
         const ageMs = nowMs - attempt.sinceMs
         if (attempt.respond !== undefined) {
@@ -95,18 +102,18 @@ export class ForwardedCalls {
 
   /** The term has ended. */
   end(): void {
-    for (const origin of this.#origins.values()) origin.standIns.clear()
+    for (const origin of this.#origins.values()) origin.proxies.clear()
   }
 
   /** The clients of the node's earlier processes have gone. */
   #addOrigin(node: NodeId, run: number): Origin {
     for (const earlier of this.#origins.values()) {
       if (earlier.node !== node) continue
-      earlier.standIns.clear()
+      earlier.proxies.clear()
       for (const attempt of earlier.attempts.values()) leave(attempt)
     }
-    const standIns = new StandIns((call) => this.#standIn(node, call))
-    const origin = { node, run, attempts: new Map(), standIns }
+    const proxies = new ProxyClients(this.#options.server)
+    const origin = { node, run, attempts: new Map(), proxies }
     this.#origins.set(run, origin)
     return origin
   }
@@ -118,7 +125,7 @@ export class ForwardedCalls {
     return writeStatus((await leadership.barrier()) ? 'fenced' : 'elsewhere')
   }
 
-  #receiveAll(origin: Origin, calls: readonly NumberedCall[]): Promise<Uint8Array> {
+  #receiveAll(origin: Origin, calls: readonly NumberedCall<ReceivedCall>[]): Promise<Uint8Array> {
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
     const responses = new Array<Uint8Array>(calls.length)
     let [missingCount, freeBytes] = [calls.length, bundledBytesMax]
@@ -139,7 +146,7 @@ export class ForwardedCalls {
   #receive(
     origin: Origin,
     sequence: number,
-    call: Call | Steps<Call>,
+    call: ReceivedCall | Steps<ReceivedCall>,
     respond: Respond,
     reject: Reject,
   ): void {
@@ -149,9 +156,10 @@ export class ForwardedCalls {
       return
     }
     const sinceMs = this.#options.time.monotonicMs()
-    const attempt: Attempt = { standIn: undefined, hasLeft: false, respond, response: undefined, sinceMs }
+    const attempt: Attempt = { blocked: undefined, hasLeft: false, respond, response: undefined, sinceMs }
     origin.attempts.set(sequence, attempt)
-    const begin = (decoded: Call): void => this.#begin(origin, { sequence, call: decoded }, attempt, reject)
+    const begin = (decoded: ReceivedCall): void =>
+      this.#begin(origin, { sequence, call: decoded }, attempt, reject)
     if (!isSteps(call)) begin(call)
     else
       this.#decodeAndBegin(call, begin).catch((error: unknown) => {
@@ -161,16 +169,16 @@ export class ForwardedCalls {
   }
 
   /** Both tasks take their places now. So a later write, which may be newer, cannot overtake this one. */
-  async #decodeAndBegin(steps: Steps<Call>, begin: (call: Call) => void): Promise<void> {
-    const { turns } = this.#options.leadership.server
-    let call: Call | undefined
+  async #decodeAndBegin(steps: Steps<ReceivedCall>, begin: (call: ReceivedCall) => void): Promise<void> {
+    const { turns } = this.#options.server.state
+    let call: ReceivedCall | undefined
     function* decode(): Steps<void> {
       call = yield* steps
     }
     await Promise.all([turns.run(decode), turns.run(() => call !== undefined && begin(call))])
   }
 
-  #mayBegin({ run }: Origin, { sequence, call }: NumberedCall): boolean {
+  #mayBegin({ run }: Origin, { sequence, call }: NumberedCall<ReceivedCall>): boolean {
     // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
     const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
     // It also checks the commands of transactions and scripts, so it must not have older permissions.
@@ -178,8 +186,8 @@ export class ForwardedCalls {
     return !isEarly && !isAhead && sequence > (this.#options.fences.get(run) ?? 0)
   }
 
-  #begin(origin: Origin, numbered: NumberedCall, attempt: Attempt, reject: Reject): void {
-    const { sequence, call } = numbered
+  #begin(origin: Origin, numbered: NumberedCall<ReceivedCall>, attempt: Attempt, reject: Reject): void {
+    const { sequence } = numbered
     const respond = (outcome: Outcome<Uint8Array>): void => {
       attempt.response =
         typeof outcome === 'string' ? writeStatus(outcome === 'retry' ? 'retry' : 'elsewhere') : outcome
@@ -189,22 +197,20 @@ export class ForwardedCalls {
       respond('retry')
       return
     }
-    const standIn = origin.standIns.take(call)
-    attempt.standIn = standIn
+    const { leadership, isReachable } = this.#options
+    const proxy = origin.proxies.take(numbered.call)
+    const call = callOf(proxy, numbered.call)
+    const blocked = mayBlock(call) ? new BlockedCall(origin.node, () => !isReachable(origin.node)) : undefined
+    attempt.blocked = blocked
     const ended = (outcome: Outcome<Uint8Array>): void => {
-      origin.standIns.release(call, standIn)
+      origin.proxies.release(proxy)
       respond(outcome)
     }
-    this.#options.leadership.executeForwarded(call, standIn, { run: origin.run, sequence }, (outcome) => {
+    const id = { run: origin.run, sequence }
+    leadership.executeForwarded({ call, watched: proxy.watched, blocked }, id, (outcome) => {
       if (outcome instanceof Promise) outcome.then(ended, reject)
       else ended(outcome)
     })
-  }
-
-  #standIn(node: NodeId, { clientId: id, remote, user, isInternal }: Call): StandIn {
-    const { leadership, server, isReachable } = this.#options
-    const login = server.loginOf(user, isInternal)
-    return new StandIn(leadership.server, { node, id, remote, login, isCutOff: () => !isReachable(node) })
   }
 
   /** A later RPC takes the place of an earlier one. */
@@ -230,13 +236,16 @@ export class ForwardedCalls {
   }
 }
 
-function lateSince(call: Call | Steps<Call>, lateSinceMs: number): Call | Steps<Call> {
-  return afterSteps<Call, Call>(call, (decoded) => ({ ...decoded, lateSinceMs }))
+function lateSince(
+  call: ReceivedCall | Steps<ReceivedCall>,
+  lateSinceMs: number,
+): ReceivedCall | Steps<ReceivedCall> {
+  return afterSteps<ReceivedCall, ReceivedCall>(call, (decoded) => ({ ...decoded, lateSinceMs }))
 }
 
 function leave(attempt: Attempt): void {
   attempt.hasLeft = true
-  attempt.standIn?.client.leave()
+  attempt.blocked?.leave()
 }
 
 /** For an RPC about a single call. */

@@ -4,8 +4,7 @@ import test, { type TestContext } from 'node:test'
 import { Story } from '../../../test/support/consistent-story.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import { isSteps, present, type Steps } from '../../base/util/index.ts'
-import type { Call } from './call.ts'
-import type { ReceivedMessage } from './messages.ts'
+import type { ReceivedCall, ReceivedMessage } from './messages.ts'
 
 /** Makes each step of decoding take so long. Returns the sequences of the calls that have had steps. */
 function slowDown(t: TestContext, { wired }: StoryNode, stepMs: number): number[] {
@@ -13,14 +12,14 @@ function slowDown(t: TestContext, { wired }: StoryNode, stepMs: number): number[
   const { turns } = present(routes.leadership(), 'it leads').server
   const handle = routes.handle.bind(routes)
   const decoded: number[] = []
-  function* slowly(steps: Steps<Call>): Steps<Call> {
+  function* slowly(steps: Steps<ReceivedCall>): Steps<ReceivedCall> {
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value
       yield* turns.pauseFor(steps, stepMs)
     }
   }
   t.mock.method(routes, 'handle', (message: ReceivedMessage) => {
-    if (message.call === undefined || !isSteps<Call>(message.call)) return handle(message)
+    if (message.call === undefined || !isSteps<ReceivedCall>(message.call)) return handle(message)
     decoded.push(message.number)
     return handle({ ...message, call: slowly(message.call) })
   })

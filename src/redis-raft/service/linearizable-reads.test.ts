@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import test from 'node:test'
+import test, { type TestContext } from 'node:test'
 import { type Send, Story } from '../../../test/support/consistent-story.ts'
 import { peerUrlOf, type StoryNode } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
+import type { ServerState } from '../../redis/server/index.ts'
 import { commandTable } from '../../redis/server/requests/command-table.ts'
-import type { Message } from './messages.ts'
+import type { ReceivedMessage } from './messages.ts'
 import type { RedisGroup } from './redis-group.ts'
 
 const data = [
@@ -33,6 +34,13 @@ const followerReads = `
 const leaderReads = `
   ttl s; pttl s; httl h fields 1 f; hpttl h fields 1 f; xpending x g - + 1; xinfo consumers x g; object idletime s; peek s;
   pfcount p; memory usage s; keys *; scan 0; randomkey; dbsize; sort_ro l get s*; xread streams x 0; eval_ro return(1) 0`
+
+/** Returns the state that the clients of a node share, as its next read sees it. */
+async function serverOf(t: TestContext, story: Story, node: StoryNode): Promise<ServerState> {
+  const { mock } = t.mock.method(present(routesOf(node).linearizableReads(), 'it has a replica'), 'canRun')
+  await story.run(node, 'get none')
+  return present(mock.calls[0], 'it has asked').arguments[0].client.server
+}
 
 function routesOf({ wired }: StoryNode): RedisGroup {
   return present(wired?.redis, 'it serves').consistent.routes
@@ -241,7 +249,7 @@ test('a leader that takes no reports gets all reads', async (t) => {
   const successor = routesOf(story.roles[2])
   const handle = successor.handle.bind(successor)
   let refusedCount = 0
-  t.mock.method(successor, 'handle', (message: Message) => {
+  t.mock.method(successor, 'handle', (message: ReceivedMessage) => {
     if (message.type !== 'report') return handle(message)
     refusedCount++
     throw new QuorateError('format-unsupported', 'a later build knows this Redis call')
@@ -263,11 +271,7 @@ test('the leader gets the reads that may raise keymiss, also from a node that ha
   const story = await Story.begin()
   const [leader, follower, other] = story.roles
   const [send, late] = [await readerAt(story, follower), await readerAt(story, other)]
-  t.mock.method(
-    present(routesOf(other).linearizableReads(), 'it has a replica').server.admin.settings,
-    'adopt',
-    () => undefined,
-  )
+  t.mock.method((await serverOf(t, story, other)).admin.settings, 'adopt', () => undefined)
   assert.equal(await story.run(leader, 'config set notify-keyspace-events Em'), '+OK')
   assert.equal(await outcome(story, follower, send('get none')), 'leader: $-1')
   assert.equal(await outcome(story, other, late('get none')), 'leader: $-1')
@@ -285,10 +289,10 @@ test('a follower whose data differs from that of the leader serves no reads', as
   assert.equal(await outcome(story, follower, send('get a')), 'leader: $-1')
 })
 
-test('a client that tracks keys hears of a change after each read of a follower', async () => {
+test('a client that tracks keys hears of a change after each read of a follower', async (t) => {
   const story = await Story.begin()
   const [leader, follower] = story.roles
-  const { table } = present(routesOf(follower).linearizableReads(), 'it has a replica').server.tracking
+  const { table } = (await serverOf(t, story, follower)).tracking
   const send = await readerAt(story, follower)
   assert.equal(await outcome(story, follower, send('client tracking on', 'get a')), 'here: +OK $-1')
   assert.equal(table.keyCount, 1)

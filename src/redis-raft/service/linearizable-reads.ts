@@ -1,11 +1,11 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, isSteps, RingQueue, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type { Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
+import type { Replies, Request } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { type Call, hasMissedSplit, type Outcome, whileValid } from './call.ts'
-import { isRead } from './follower-reads.ts'
+import { type FollowerReads, isRead } from './follower-reads.ts'
 import type { LoggedSettings } from './logged-settings.ts'
 import { type ReadReports, reportedKeySizeMax } from './read-reports.ts'
 import type { Replica } from './replica.ts'
@@ -14,8 +14,7 @@ interface LinearizableReadsOptions {
   readonly group: Pick<Group<void>, 'readBarrier' | 'term'>
   readonly machine: RedisMachine
   readonly replica: Replica
-  /** That of `FollowerReads`. */
-  readonly server: ServerState
+  readonly reads: Pick<FollowerReads, 'engine' | 'start'>
   readonly reports: ReadReports
   readonly settings: Pick<LoggedSettings, 'areKnown'>
   readonly time: Time
@@ -50,8 +49,6 @@ const unpausedMs = 2 * callMsMax
  * the other calls of its turn. Whatever this replica cannot decide, or not soon, is left to the leader.
  */
 export class LinearizableReads {
-  /** For their stand-ins. */
-  readonly server: ServerState
   readonly #options: LinearizableReadsOptions
   /** The first still waits. In a Set, V8's outgrown tables would keep the requests of all calls until a full collection. */
   readonly #waiting = new RingQueue<Waiter>(waitingCountMax)
@@ -65,7 +62,6 @@ export class LinearizableReads {
 
   constructor(options: LinearizableReadsOptions) {
     this.#options = options
-    this.server = options.server
   }
 
   /** Whether `run` is likely to have replies. */
@@ -81,18 +77,14 @@ export class LinearizableReads {
    * Resolves like `forwarded`, or with the replies of this replica if the leader takes long. A read goes to the leader when a
    * barrier is late, as at the start of a long script, and would wait there until the script has ended.
    */
-  overtake(
-    call: Call,
-    forwarded: Promise<Outcome<Replied>>,
-    standIn: () => StandIn,
-  ): Promise<Outcome<Replied>> {
+  overtake(call: Call, forwarded: Promise<Outcome<Replied>>): Promise<Outcome<Replied>> {
     const { group, reports, time } = this.#options
     const { promise, resolve, reject } = Promise.withResolvers<Outcome<Replied>>()
     let [isOpen, isOvertaken] = [true, false]
     const tryHere = async (): Promise<void> => {
       if (!isForFollower(call) || this.#overtakenCount >= overtaking.countMax) return
       const hasReading = reports.reaches(group.term, time.monotonicMs())
-      const outcome = hasReading ? await this.run(call, standIn()) : 'retry'
+      const outcome = hasReading ? await this.run(call, () => isOpen) : 'retry'
       if (!isOpen) return
       if (outcome === 'retry') return wait()
       isOvertaken = true
@@ -113,10 +105,12 @@ export class LinearizableReads {
     return promise
   }
 
-  /** `retry`: the leader must run the call. */
-  async run(call: Call, standIn: StandIn): Promise<readonly Reply[] | 'retry'> {
+  /** `retry`: the leader must run the call. It is not begun if `isWanted` has become false, because its client has gone on. */
+  async run(call: Call, isWanted: () => boolean = () => true): Promise<readonly Reply[] | 'retry'> {
     if (!(await this.#passesBarrier())) return 'retry'
-    return this.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call, standIn))
+    return call.client.server.turns.runIsolated<Replies | 'retry'>(() =>
+      isWanted() ? this.#run(call) : 'retry',
+    )
   }
 
   /** The barriers end with the group. */
@@ -124,7 +118,7 @@ export class LinearizableReads {
     this.#timer?.cancel()
   }
 
-  #run(call: Call, standIn: StandIn): Replies | 'retry' | Steps<Replies | 'retry'> {
+  #run(call: Call): Replies | 'retry' | Steps<Replies | 'retry'> {
     const { group, machine, replica, reports, time } = this.#options
     const leaderMs = reports.leaderMsMax(group.term)
     if (leaderMs === undefined || !this.#isLikeLeader()) return 'retry'
@@ -137,7 +131,7 @@ export class LinearizableReads {
     const startMs = time.monotonicMs()
     const isWithin = (ms: number): boolean => time.monotonicMs() - startMs < ms
     return whileValid<Replies>(() => {
-      const work = standIn.run(call, () => isWithin(callMsMax))
+      const work = this.#options.reads.start(call, () => isWithin(callMsMax))
       return isSteps(work) ? withoutPauses(work, () => isWithin(unpausedMs)) : work
     }, isValid)
   }
@@ -145,7 +139,8 @@ export class LinearizableReads {
   /** Whether a read here has the same outcome as at a leader that has applied as much. Only the leader raises `keymiss`. */
   #isLikeLeader(): boolean {
     const { machine, replica, settings } = this.#options
-    if (!machine.isExact || machine.hasDiverged || this.server.publisher.classes.has('m')) return false
+    if (!machine.isExact || machine.hasDiverged || this.#options.reads.engine.publisher.classes.has('m'))
+      return false
     if (this.#checkedCount !== machine.changeCount && !settings.areKnown(replica.dataset)) return false
     this.#checkedCount = machine.changeCount
     return true
@@ -215,8 +210,8 @@ export class LinearizableReads {
 }
 
 /** The leader also gets the reads of a client that has a watch there. */
-function isForFollower({ batches, watchCount, isInternal }: Call): boolean {
-  if (watchCount > 0 || isInternal) return false
+function isForFollower({ batches, watchCount, client }: Call): boolean {
+  if (watchCount > 0 || client.isInternal) return false
   let keyCount = 0
   for (const { requests } of batches)
     for (const request of requests) {

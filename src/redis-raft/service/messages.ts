@@ -41,7 +41,7 @@ import {
   writeList,
   writeReply,
 } from '../../redis/codec/index.ts'
-import { type Batch, isError, Request, replyBytesMax } from '../../redis/server/index.ts'
+import { type Batch, batchOf, isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
 import type { Since } from './read-changes.ts'
 import type { TailRequest } from './recent-events.ts'
@@ -63,12 +63,26 @@ const types = [
   'lateCall',
 ] as const
 
-export interface NumberedCall {
-  readonly sequence: number
-  readonly call: Call
+/** A call as it arrives at the leader, with the state of its client that its commands depend on. */
+export interface ReceivedCall extends Omit<Call, 'client'> {
+  readonly clientId: number
+  readonly remote: string
+  readonly name: string
+  readonly version: 2 | 3
+  /** See `Login.accessCount`. */
+  readonly accessCount: number
+  readonly isInternal: boolean
+  readonly isNoLoop: boolean
+  readonly isNoTouch: boolean
+  readonly tracksScripts: boolean
 }
 
-export interface Message<OneCall = Call> {
+export interface NumberedCall<OneCall = Call> {
+  readonly sequence: number
+  readonly call: OneCall
+}
+
+export interface Message<OneCall = Call, BundledCall = Call> {
   readonly type: (typeof types)[number]
   readonly group: number
   readonly node: NodeId
@@ -79,7 +93,7 @@ export interface Message<OneCall = Call> {
   /** Only of a `lateCall`. */
   readonly ageMs?: number
   readonly call?: OneCall
-  readonly calls?: readonly NumberedCall[]
+  readonly calls?: readonly NumberedCall<BundledCall>[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
   readonly since?: Since
   /** See `writeUse`. */
@@ -87,7 +101,7 @@ export interface Message<OneCall = Call> {
 }
 
 /** A call with many arguments is decoded in steps. Errors of these: `frame-malformed`. */
-export type ReceivedMessage = Message<Call | Steps<Call>>
+export type ReceivedMessage = Message<ReceivedCall | Steps<ReceivedCall>, ReceivedCall>
 
 /** A read of a key at a follower. */
 interface Use {
@@ -234,24 +248,25 @@ export function bytesOf({ batches }: Call): number {
 }
 
 function writeCall(writer: ByteWriter, call: Call): void {
+  const { client } = call
   const flags = [
-    call.version === 3,
-    call.isInternal,
-    call.isStructured,
-    call.isNoLoop,
-    call.tracksScripts,
+    client.version === 3,
+    client.isInternal,
+    call.form === 'structured',
+    client.isNoLoop,
+    client.tracksScripts,
     call.hasDatabaseZero,
     call.isResumed,
-    call.isNoTouch,
+    client.status.isNoTouch,
   ]
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
   writer.varint(call.slotEnd)
   writer.varint(call.watchCount)
-  writer.u53(call.accessCount)
-  writer.u53(call.clientId)
-  writer.sizedLatin1(call.remote)
-  writer.sizedLatin1(call.name.slice(0, nameSizeMax))
+  writer.u53(client.login.accessCount)
+  writer.u53(client.link.id)
+  writer.sizedLatin1(client.link.remote)
+  writer.sizedLatin1(client.name.slice(0, nameSizeMax))
   writeList(writer, (call.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
   writeList(writer, call.batches, ({ isTransaction, requests }) => {
     writer.u8(Number(isTransaction))
@@ -259,7 +274,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
   })
 }
 
-function* readCall(reader: ByteReader): Steps<Call> {
+function* readCall(reader: ByteReader): Steps<ReceivedCall> {
   const batches: Batch[] = []
   const call = readCallHead(reader, batches)
   let argumentCount = 0
@@ -274,18 +289,19 @@ function* readCall(reader: ByteReader): Steps<Call> {
       }
       requests.push(new Request(args))
     }
-    batches.push({ isTransaction, requests })
+    if (!isTransaction && requests.length !== 1)
+      throw new QuorateError('frame-malformed', 'a batch outside a transaction has one request')
+    batches.push(batchOf(requests, isTransaction))
   }
   return call
 }
 
-function readCallHead(reader: ByteReader, batches: readonly Batch[]): Call {
+function readCallHead(reader: ByteReader, batches: readonly Batch[]): ReceivedCall {
   const flags = reader.u8()
   return {
     version: (flags & 1) === 0 ? 2 : 3,
     isInternal: (flags & 2) !== 0,
-    isStructured: (flags & 4) !== 0,
-    isJoined: false,
+    form: (flags & 4) === 0 ? undefined : 'structured',
     isNoLoop: (flags & 8) !== 0,
     tracksScripts: (flags & 16) !== 0,
     hasDatabaseZero: (flags & 32) !== 0,
@@ -300,26 +316,27 @@ function readCallHead(reader: ByteReader, batches: readonly Batch[]): Call {
     name: reader.sizedLatin1(),
     user: readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined,
     batches,
+    lateSinceMs: undefined,
   }
 }
 
 /** The response with these replies. The forwarding node passes them on as they are, unless they are errors. */
 export function encodeReplies(replies: readonly Reply[], call: Call): Uint8Array | Steps<Uint8Array> {
-  if (call.isStructured || !isShortReply(replies)) return encodeInSteps(replies, call)
+  if (call.form === 'structured' || !isShortReply(replies)) return encodeInSteps(replies, call)
   const writer = new ByteWriter(slab.take(sizeOfReply(replies, replyBytesMax) + 16 * replies.length))
   writer.u8(0)
   writeList(writer, replies, (reply) =>
-    packReply(writer, isError(reply) ? reply : { encoded: writeReply(reply, call.version) }),
+    packReply(writer, isError(reply) ? reply : { encoded: writeReply(reply, call.client.version) }),
   )
   return writer.view()
 }
 
-function* encodeInSteps(replies: readonly Reply[], { version, isStructured }: Call): Steps<Uint8Array> {
+function* encodeInSteps(replies: readonly Reply[], { client: { version }, form }: Call): Steps<Uint8Array> {
   const writer = new ByteWriter(64)
   writer.u8(0)
   writer.varint(replies.length)
   for (const reply of replies) {
-    if (isStructured || isError(reply))
+    if (form === 'structured' || isError(reply))
       packReply(writer, sizeOfReply(reply, replyBytesMax) > replyBytesMax ? replyTooLarge : reply)
     else if (isShortReply([reply])) packReply(writer, { encoded: writeReply(reply, version) })
     else {

@@ -167,7 +167,7 @@ export class RedisGroup implements Routes {
   get replica(): Replica {
     this.#replica ??= new Replica({
       ...this.#options,
-      changed: (database, key) => this.#leading?.leadership.server.blocking.changed(database, key),
+      changed: (database, key) => this.#leading?.leadership.engine.blocking.changed(database, key),
       usedAsFollower: (database, key) => this.reports.used(database, key),
     })
     return this.#replica
@@ -366,7 +366,7 @@ export class RedisGroup implements Routes {
         group,
         machine,
         replica,
-        server: reads.server,
+        reads,
         reports: this.reports,
         settings: this.#settings,
         time,

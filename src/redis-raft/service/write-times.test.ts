@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { alone, Request } from '../../redis/server/index.ts'
+import { Request } from '../../redis/server/index.ts'
 import { WriteTimes } from './write-times.ts'
 
 function callOf(...lines: readonly string[]) {
-  return { batches: lines.map((line) => alone(new Request(line.split(' ')))) }
+  return { batches: lines.map((line) => new Request(line.split(' '))) }
 }
 
 test('a write may undo those of its keys that have run since it was sent, and all of earlier terms', () => {

@@ -254,7 +254,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     measured.countUses(this.#measured.lfu)
     measured.removed = (database, key, why, fields) => {
       this.#options.server.tracking.writer?.removed.push(key)
-      shard.leadership()?.server.publisher.removed(database, key, why, fields)
+      shard.leadership()?.engine.publisher.removed(database, key, why, fields)
     }
     const replica = await shard.start(shape)
     this.#learn()

@@ -125,9 +125,8 @@ export class ShardedStore implements ConsistentStore {
   }
 
   async #executeKeyless(batch: Batch, form: Form): Promise<readonly Reply[]> {
-    const request = batch.isTransaction ? undefined : batch.requests[0]
-    const ask = (slot: number, one: Request): Promise<Answer> =>
-      this.#ask(slot, { requests: [one], isTransaction: false }, 'structured')
+    const request = batch.isTransaction ? undefined : batch
+    const ask = (slot: number, one: Request): Promise<Answer> => this.#ask(slot, one, 'structured')
     if (request !== undefined && spansShards(request)) {
       if (!this.#client.reachesAllSlots) await this.#routes.learnPrimaries()
       return [await runOnOwnSlots(request, this.#coveredSlots(), ask)]
@@ -204,18 +203,19 @@ export class ShardedStore implements ConsistentStore {
 }
 
 /** PUBLISH and PUBSUB need no shard. */
-function isAboutChannels({ requests, isTransaction }: Batch): boolean {
-  const name = isTransaction ? undefined : requests[0]?.command.name
+function isAboutChannels(batch: Batch): boolean {
+  const name = batch.isTransaction ? undefined : batch.command.name
   return name === 'PUBLISH' || name === 'PUBSUB'
 }
 
-function isWatch({ requests, isTransaction }: Batch): boolean {
-  return !isTransaction && requests[0]?.command.name === 'WATCH'
+function isWatch(batch: Batch): boolean {
+  return !batch.isTransaction && batch.command.name === 'WATCH'
 }
 
-function slotOfBatch({ requests }: Batch): Request['slot'] {
+function slotOfBatch(batch: Batch): Request['slot'] {
+  if (!batch.isTransaction) return batch.slot
   let common: Request['slot'] = 'none'
-  for (const { slot } of requests) {
+  for (const { slot } of batch.requests) {
     if (slot === 'none' || slot === common) continue
     if (common !== 'none') return 'several'
     common = slot

@@ -2,13 +2,14 @@
  * redis/server: serves Redis clients, from the connection to the execution of a command.
  *
  * The path of a request: `ClientConnection` parses it into a `Request`. `Session` checks permissions, and queues it if a
- * transaction is open. In the end, `Executor` runs it on a `Database`. The way between depends on the replication mode.
+ * transaction is open. In the end, `dispatch` runs it on the databases of an `Engine`. The way between depends on the replication
+ * mode.
  *
  * Always-writable: the session checks the memory and calls `Store.execute`. Each store forwards the batch or passes it on, and
  * the last one is the executor. The connection sends the reply when `Storage` reports it durable.
  *
- * Consistent: the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a `StandIn` checks
- * the memory and calls the executor. Generators and promises cost more than a GET or SET itself. So each layer returns plain
+ * Consistent: the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a `PipelineRun`
+ * checks the memory and runs them. Generators and promises cost more than a GET or SET itself. So each layer returns plain
  * replies or calls back, and only work that must pause or wait makes steps or a promise.
  *
  * Invariants
@@ -28,8 +29,8 @@
  * The parts, of which each imports only those before it: `requests/` (a request, and the store that runs it), `access/`,
  * `clients/` (their state, and what waits or is pushed), `handlers/` (the commands that are not in `redis/commands`).
  *
- * Files in reading order: `server`, `connection`, `session` with `client-pause` and `lease-checks`, `executor`. Consistent
- * databases: `pipeline`, `stand-in`. The web console: `visit`. Sentinel: `sentinel-port`, `empty-backend`.
+ * Files in reading order: `server`, `connection`, `session` with `client-pause` and `lease-checks`, `dispatch`, `watched-keys`.
+ * Always-writable: `executor`. Consistent: `pipeline`, `pipeline-run`. The web console: `visit`. Sentinel: `sentinel-port`, `empty-backend`.
  */
 
 export type { RedisAccess } from './access/index.ts'
@@ -37,8 +38,8 @@ export {
   abandoned,
   type Client,
   type ConsistentDatabases,
+  type Engine,
   type Frozen,
-  type GuardedClient,
   hasWrite,
   mayStartWrite,
   noticeKinds,
@@ -47,15 +48,17 @@ export {
   type ServerState,
   type SharedChannels,
   type TargetRule,
+  type Waiter,
 } from './clients/index.ts'
 export { emptyBackend } from './empty-backend.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export { inAttempts, replyBeforeTurn, runsInAttempts, waitMsMax, withScriptSource } from './handlers/index.ts'
 export { Pipeline } from './pipeline.ts'
+export { type PipelineCall, type PipelinePlace, PipelineRun } from './pipeline-run.ts'
 export {
-  alone,
   type Backend,
   type Batch,
+  batchOf,
   Channels,
   type ConsistentStore,
   commonSlot,
@@ -84,5 +87,5 @@ export {
 } from './requests/index.ts'
 export { accessAtSentinel } from './sentinel-port.ts'
 export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
-export { type PipelineCall, StandIn } from './stand-in.ts'
 export type { Visit } from './visit.ts'
+export { WatchedKeys } from './watched-keys.ts'

@@ -52,7 +52,7 @@ test('a message leaves once, when a majority has decided about its request', asy
   let hasMajority = false
   const open = await serveRedis(t, {
     execute: async (batch, executor) => {
-      const database = executor.client.server.databaseOf(0)
+      const database = executor.engine.databaseOf(0)
       executor.dryRun(batch, database)
       const chosen = executor.dryRun(batch, database)
       if (!hasMajority) return [{ error: 'NOQUORUM' }]

@@ -21,6 +21,7 @@ import {
   Client,
   type ConsistentDatabases,
   closeForbiddenListeners,
+  type Engine,
   Publisher,
   type ServerState,
   type SharedChannels,
@@ -29,12 +30,12 @@ import {
   type Waits,
 } from './clients/index.ts'
 import { ClientConnection } from './connection.ts'
+import { emptyBackend } from './empty-backend.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { endMovedSubscriptions, respondToNode, restoreScriptOrigin } from './handlers/index.ts'
 import { DelayedWakeUp } from './lease-checks.ts'
 import {
   type Backend,
-  type Batch,
   Channels,
   type ConsistentBackend,
   createCounts,
@@ -78,7 +79,9 @@ export interface RedisServerOptions extends AdministrationOptions {
 }
 
 /** A batch for the client of any node. That node has checked the login. */
-export interface ForwardedRequests extends Batch {
+export interface ForwardedRequests {
+  readonly requests: readonly Request[]
+  readonly isTransaction: boolean
   readonly user: string | undefined
   readonly watchedKeys?: readonly string[]
   /** Whether one of them has changed since the client's WATCH. Then nothing runs. */
@@ -105,20 +108,19 @@ export class RedisServer {
   readonly scripts: Scripts
   readonly #clients = new Set<Client>()
   readonly #listener: ClientListener<ClientConnection>
+  /** What all clients share. It exists before `open`, because this node may lead for the clients of others by then. */
+  readonly #server: { -readonly [Name in keyof ServerState]: ServerState[Name] }
   /** Undefined until `open`. */
   #data:
     | { readonly server: ServerState; readonly storage: Storage; readonly storeFor: StoreFactory }
     | undefined
-  #consistent: ConsistentDatabases | undefined
   #shared: SharedChannels | undefined
   /** That of the consistent databases is of the last term in which this node has led. */
   readonly #publishers: { alwaysWritable?: Publisher; consistent?: Publisher } = {}
   #expiryTimer: Timer | undefined
   #isStopped = false
-  readonly #startedMs: number
   readonly #budget: NodeBudget
   readonly #turns: Turns
-  readonly #replyWriter = new ReplyWriter()
   readonly #keys: KeyCount
   readonly #stopListening: (() => void) | undefined
   readonly #waits: Waits = new Map()
@@ -172,7 +174,6 @@ export class RedisServer {
       () => this.#countKeys(),
       () => time.monotonicMs(),
     )
-    this.#startedMs = time.wallMs()
     const random = new SeededRandom(Math.floor(time.wallMs()))
     this.scripts = new Scripts({
       random: () => random.unit(),
@@ -185,11 +186,53 @@ export class RedisServer {
       electionMs: options.electionMs,
       log: () => undefined,
     })
+    this.#server = this.#sharedState()
+  }
+
+  #sharedState(): ServerState {
+    const { time, network, targetRule = noTargets, memory = () => noMemory } = this.#options
+    return {
+      local: this.#localEngine(emptyBackend()),
+      isTooMuch: (bytes) => this.#isTooMuch(bytes),
+      consistent: undefined,
+      sentinel: this.#options.sentinel,
+      followed: () => this.#options.followed?.(),
+      turns: this.#turns,
+      replyWriter: new ReplyWriter(),
+      budget: this.#budget,
+      channels: this.channels,
+      tracking: this.tracking,
+      scripts: this.scripts,
+      clients: this.#clients,
+      counts: this.counts,
+      startedMs: time.wallMs(),
+      targets: { network, time, rule: targetRule },
+      openSideSession: (client) => this.#openSideSession(client),
+      nowMs: () => time.wallMs(),
+      admin: this.admin,
+      port: () => this.#port,
+      redisVersion: () => this.#version(),
+      unblock: (id, reply) => {
+        const end = this.#waits.get(id)
+        end?.(reply)
+        return end !== undefined
+      },
+      memory,
+    }
+  }
+
+  get state(): ServerState {
+    return this.#server
+  }
+
+  #isTooMuch(bytes: number): boolean {
+    return isTooMuchWritten(bytes, (usual) => this.#budget.bufferBytesMax(usual))
   }
 
   #version(): string {
     // Sentinel names the leader of the consistent databases.
-    const isConsistent = this.#options.sentinel !== undefined || this.#consistent?.isConsistent(0) === true
+    const isConsistent =
+      this.#options.sentinel !== undefined || this.#server.consistent?.isConsistent(0) === true
     return isConsistent ? redisVersions.consistent : redisVersions.alwaysWritable
   }
 
@@ -206,7 +249,7 @@ export class RedisServer {
   }
 
   *#countKeys(): Steps<number> {
-    const count = yield* stepsOf(this.#data?.server.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
+    const count = yield* stepsOf(this.#data?.server.local.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
     return typeof count === 'number' ? count : 0
   }
 
@@ -241,14 +284,14 @@ export class RedisServer {
     if (!isAwaited || this.#isStopped) return
     this.#expiryTimer ??= this.#options.time.startTimer(expiryMs, () => {
       this.#expiryTimer = undefined
-      void this.#turns.run(() => this.#data?.server.databaseOf(0).atOnce(nothing))
+      void this.#turns.run(() => this.#data?.server.local.databaseOf(0).atOnce(nothing))
       this.#expireSoon()
     })
   }
 
   /** Serves these databases too. Call it before `open`. */
   attach(consistent: ConsistentDatabases): void {
-    this.#consistent = consistent
+    this.#server.consistent = consistent
   }
 
   /** Counts and orders subscriptions across nodes. Call it before `open`, and before the consistent databases start. */
@@ -257,13 +300,11 @@ export class RedisServer {
   }
 
   /** Serves this data from now on. Until then, clients get `LOADING`. */
-  open({ database, storage, peers }: Backend, storeFor: StoreFactory = (executor) => executor): void {
-    const server = this.stateOn({
-      databaseOf: () => this.tracking.noticingFlushes(database),
-      watch: () => storage.watch(),
-      peers,
-    })
-    const { blocking, publisher } = server
+  open(backend: Backend, storeFor: StoreFactory = (executor) => executor): void {
+    const { storage } = backend
+    const server = this.#server
+    server.local = this.#localEngine(backend)
+    const { blocking, publisher } = server.local
     this.#publishers.alwaysWritable = publisher
     this.#expireSoon()
     storage.followStalls(() => {
@@ -286,22 +327,33 @@ export class RedisServer {
     this.#data = { server, storage, storeFor }
   }
 
+  #localEngine({ database, storage, peers }: Backend): Engine {
+    return this.engineOn({
+      databaseOf: () => this.tracking.noticingFlushes(database),
+      watch: () => storage.watch(),
+      peers,
+    })
+  }
+
+  /** A client without a connection here: of another node, which has checked the login, or of this node itself. */
+  proxyClient(id: number, remote: string, login: Login): Client {
+    return new Client(this.#server, { id, remote, push: nothing, close: nothing, measure: () => true }, login)
+  }
+
   /** The identity of a client of another node, which has checked the login. A node itself may do everything. */
   loginOf(user: string | undefined, isInternal = false): Login {
     return Login.forwarded(isInternal ? undefined : this.#options.access, user)
   }
 
-  /** The state for clients that execute on `backend`. The caller reports changed keys to its `blocking`. */
-  stateOn(
+  /** The caller reports changed keys to the `blocking` of the engine. */
+  engineOn(
     backend: Omit<ConsistentBackend, 'announce'> &
-      Partial<ConsistentBackend & Pick<ServerState, 'writtenBytes' | 'slotKeys'>>,
-  ): ServerState {
-    const { time, network, targetRule = noTargets, memory = () => noMemory } = this.#options
+      Partial<ConsistentBackend & Pick<Engine, 'writtenBytes' | 'slotKeys'>>,
+  ): Engine {
     const { watch, peers, announce, slotKeys, writtenBytes = () => 0 } = backend
-    const { channels, tracking } = this
+    const { channels } = this
     const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
-    const isTooMuch = (bytes: number): boolean =>
-      isTooMuchWritten(bytes, (usual) => this.#budget.bufferBytesMax(usual))
+    const isTooMuch = (bytes: number): boolean => this.#isTooMuch(bytes)
     const publisher = new Publisher({
       channels,
       peers,
@@ -316,52 +368,14 @@ export class RedisServer {
       databases[number] ??= publisher.observe(backend.databaseOf(number), number, backend.databaseOf)
       return databases[number]
     }
-    return {
-      databaseOf,
-      watch,
-      peers,
-      announce,
-      slotKeys,
-      writtenBytes,
-      isTooMuch,
-      consistent: this.#consistent,
-      sentinel: this.#options.sentinel,
-      followed: () => this.#options.followed?.(),
-      turns: this.#turns,
-      replyWriter: this.#replyWriter,
-      budget: this.#budget,
-      blocking: new Blocking(time, databaseOf, this.#waits),
-      channels,
-      publisher,
-      tracking,
-      scripts: this.scripts,
-      clients: this.#clients,
-      counts: this.counts,
-      startedMs: this.#startedMs,
-      targets: { network, time, rule: targetRule },
-      openSideSession: (client) => this.#openSideSession(client),
-      nowMs: () => time.wallMs(),
-      admin: this.admin,
-      port: () => this.#port,
-      redisVersion: () => this.#version(),
-      unblock: (id, reply) => {
-        const end = this.#waits.get(id)
-        end?.(reply)
-        return end !== undefined
-      },
-      memory,
-    }
+    const blocking = new Blocking(this.#options.time, databaseOf, this.#waits)
+    return { databaseOf, watch, peers, announce, slotKeys, writtenBytes, publisher, blocking }
   }
 
   /** It has an id of its own, because the leader keeps watches by id. */
   #openSideSession({ link: { remote }, login, databaseNumber, name }: Client): SideSession {
-    const { server, storeFor } = present(this.#data, 'the data is open')
-    const id = this.admin.uniqueId(++this.#lastId)
-    const client = new Client(
-      server,
-      { id, remote, push: nothing, close: nothing, measure: () => true },
-      login,
-    )
+    const { storeFor } = present(this.#data, 'the data is open')
+    const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), remote, login)
     client.databaseNumber = databaseNumber
     client.name = name
     client.isSideSession = true
@@ -370,19 +384,15 @@ export class RedisServer {
 
   /** `user` has proved who it is. The data must be open. */
   visit(user: string | undefined): Visit {
-    const { server, storage, storeFor } = present(this.#data, 'the data is open')
-    const id = this.admin.uniqueId(++this.#lastId)
-    const link = { id, remote: '', push: nothing, close: nothing, measure: () => true }
-    const client = new Client(server, link, this.loginOf(user))
+    const { storage, storeFor } = present(this.#data, 'the data is open')
+    const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), '', this.loginOf(user))
     return new Visit(new Session(client, storeFor(new Executor(client))), storage)
   }
 
   /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */
   async runForwarded(forwarded: ForwardedRequests, storeFor: StoreFactory): Promise<Reply> {
     const { user, requests, isTransaction, watchedKeys = [], isWatchBroken } = forwarded
-    const link = { id: 0, remote: '', push: nothing, close: nothing, measure: () => true }
-    const { server } = present(this.#data, 'the data is open')
-    const client = new Client(server, link, this.loginOf(user))
+    const client = this.proxyClient(0, '', this.loginOf(user))
     const store = storeFor(new Executor(client))
     const session = new Session(client, store)
     for (const request of requests) restoreScriptOrigin(client.login, request)

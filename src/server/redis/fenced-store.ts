@@ -2,7 +2,6 @@ import type { Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
-  alone,
   type Batch,
   type Client,
   isReady,
@@ -70,8 +69,8 @@ export class FencedStore implements Store {
     return this.#next.heldBytes
   }
 
-  #withTimeLeft({ requests: [request] }: Batch): Batch {
-    return alone(withTimeLeft(request as Request, this.#options.time.monotonicMs()))
+  #withTimeLeft(batch: Batch): Batch {
+    return withTimeLeft(batch as Request, this.#options.time.monotonicMs())
   }
 
   #isHeld({ requests }: Batch): boolean {
@@ -122,7 +121,6 @@ export class FencedStore implements Store {
   }
 }
 
-function mayBlock({ isTransaction, requests }: Batch): boolean {
-  const kind = requests[0]?.command.kind
-  return !isTransaction && (kind === 'blocking' || kind === 'wait')
+function mayBlock(batch: Batch): boolean {
+  return !batch.isTransaction && batch.mayBlock
 }

@@ -429,7 +429,7 @@ test('a worker that has left a stalled former leader of its shard takes no job',
   await cluster.until(() => cluster.nodes.some(leads), 'another node leads')
   former.machine.resume()
   const next = cluster.nodes.find(leads) as StoryNode
-  const blocking = () => next.wired?.redis?.consistent.groups.get(group)?.leadership()?.server.blocking
+  const blocking = () => next.wired?.redis?.consistent.groups.get(group)?.leadership()?.engine.blocking
   await cluster.until(() => blocking()?.keyCount === 1, 'the worker waits there')
   former.machine.pause()
   worker.close('the worker ends')

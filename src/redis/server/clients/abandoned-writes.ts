@@ -1,21 +1,23 @@
 // Applies the rule of `WriteGuard` to the writes of a Redis client.
 import type { Reply } from '../../codec/index.ts'
-import type { Batch } from '../requests/index.ts'
+import type { Batch, Request } from '../requests/index.ts'
 import type { Client } from './client.ts'
-
-export type GuardedClient = Partial<Pick<Client, 'guard'>> & { readonly link: Pick<Client['link'], 'close'> }
 
 /** It stands for the replies of dropped writes. No client reads it, because their connection is closed. */
 export const abandoned: Reply = {
   error: 'ERR The connection has ended while this request was delayed. Nothing was changed.',
 }
 
-export function hasWrite({ requests }: Batch): boolean {
-  return requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait')
+export function hasWrite(batch: Batch): boolean {
+  return batch.isTransaction ? batch.requests.some(mayWrite) : mayWrite(batch)
+}
+
+function mayWrite({ command }: Request): boolean {
+  return command.access !== 'read' && command.kind !== 'wait'
 }
 
 /** Whether the client's next write may start now. After a promise, ask again. */
-export function mayStartWrite({ guard, link }: GuardedClient, nowMs: number): boolean | Promise<void> {
+export function mayStartWrite({ guard, link }: Client, nowMs: number): boolean | Promise<void> {
   if (guard === undefined) return true
   const verdict = guard.check(nowMs)
   if (verdict === 'wait') return guard.inputRead()

@@ -6,28 +6,32 @@ import type { Login } from '../access/index.ts'
 import { type Database, holdsTooMuch, isError, type Replies, Request, type Turns } from '../requests/index.ts'
 import { type Presence, type WaitingClient, WaitingClients } from './waiting-clients.ts'
 
+/** A client while its request is blocked. */
+export interface Waiter {
+  /** Aborts when it no longer waits. */
+  readonly gone: AbortSignal
+  /** Its node is out of reach, so an element that it pops would be lost. */
+  isCutOff?(): boolean
+  /** Asked before it takes something. */
+  presence?(): Presence
+  /** It has got an element. This is called in the task that has popped it. */
+  served?(reply: Reply): void
+}
+
 /** The parts of a `Call` that blocking needs. */
-interface BlockingCall {
-  readonly database: Database
-  readonly isInTransaction: boolean
+interface BlockingCall extends Database {
+  readonly databaseNumber: number
+  readonly waiter: Waiter
+  /** Only the leader of a Raft group has `announce`. */
+  readonly engine: { readonly announce?: unknown; writtenBytes(): number }
   readonly client: {
     readonly server: {
       readonly turns: Turns
       readonly admin: { readonly pause: { readonly mode: string | undefined } }
-      /** Only the leader of a Raft group has it. */
-      readonly announce?: unknown
-      writtenBytes(): number
       isTooMuch(bytes: number): boolean
     }
-    readonly gone: AbortSignal
     readonly login: Login
-    readonly databaseNumber: number
-    readonly link: {
-      readonly id: number
-      isCutOff?(): boolean
-      presence?(): Presence
-      served?(reply: Reply): void
-    }
+    readonly link: { readonly id: number }
   }
 }
 
@@ -60,9 +64,9 @@ export class Blocking {
     this.#databaseOf = databaseOf
   }
 
-  /** Takes an element if there is one, and blocks otherwise. */
-  *take(operation: BlockingOperation, call: BlockingCall, sent: Request): Steps<Replies> {
-    const { database } = call
+  /** Takes an element if there is one, and blocks otherwise. `sent` is undefined in a transaction or script, where nothing blocks. */
+  *take(operation: BlockingOperation, call: BlockingCall, sent: Request | undefined): Steps<Replies> {
+    const database: Database = call
     if (operation.probe !== undefined) {
       const found = yield* run(database, operation.probe)
       return isNullArray(found) ? this.#blockIfAllowed(operation, call, sent) : [found]
@@ -138,13 +142,13 @@ export class Blocking {
   /** Returns the function that stops it. */
   #startPolling(
     operation: BlockingOperation,
-    { server, login, databaseNumber }: BlockingCall['client'],
+    { client: { server, login }, engine, databaseNumber }: BlockingCall,
   ): () => void {
     const poll = (): void => {
       timer = this.#time.startTimer(pollMs, poll)
       if (server.admin.pause.mode !== undefined) return
       // A leader calls `serve` at each tick, and replicates the effects.
-      const isLeader = server.announce !== undefined
+      const isLeader = engine.announce !== undefined
       if (!isLeader && !login.hasLease()) {
         // For the next poll.
         void login.awaitLease()
@@ -160,23 +164,17 @@ export class Blocking {
     }
   }
 
-  #blockIfAllowed(
-    operation: BlockingOperation,
-    { isInTransaction, client }: BlockingCall,
-    sent: Request,
-  ): Replies {
-    if (isInTransaction && operation.isMove === true) return [null]
-    if (isInTransaction || client.gone.aborted) return [operation.timeoutReply]
+  #blockIfAllowed(operation: BlockingOperation, call: BlockingCall, sent: Request | undefined): Replies {
+    if (sent === undefined && operation.isMove === true) return [null]
+    if (sent === undefined || call.waiter.gone.aborted) return [operation.timeoutReply]
     if (this.keyCount + operation.keys.length > blockedKeyCountMax) return [tooMany]
-    return this.#block(operation, client, sent)
+    return this.#block(operation, call, sent)
   }
 
-  #block(
-    operation: BlockingOperation,
-    caller: BlockingCall['client'],
-    sent: Request,
-  ): Promise<readonly Reply[]> {
-    const { server, gone, login, databaseNumber, link } = caller
+  #block(operation: BlockingOperation, call: BlockingCall, sent: Request): Promise<readonly Reply[]> {
+    const { engine, waiter, databaseNumber } = call
+    const { server, login, link } = call.client
+    const { gone } = waiter
     const clients = this.#clients.get(databaseNumber) ?? new WaitingClients()
     this.#clients.set(databaseNumber, clients)
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
@@ -204,22 +202,22 @@ export class Blocking {
     }
     const client: WaitingClient = {
       ...operation,
-      presence: () => link.presence?.() ?? 'here',
+      presence: () => waiter.presence?.() ?? 'here',
       *serve(key) {
-        if (link.isCutOff?.() === true) {
+        if (waiter.isCutOff?.() === true) {
           leave()
           return true
         }
         // The permission may have been revoked while the client was blocked.
         const request = Request.derived(operation.take(key), sent)
         const refusal = login.refusalOf(request) ?? (isFull(request) ? holdsTooMuch : undefined)
-        const before = server.writtenBytes()
+        const before = engine.writtenBytes()
         isTaking = true
         const reply = refusal ?? (yield* take(database, operation, key))
         isTaking = false
-        wrote(server.writtenBytes() - before)
+        wrote(engine.writtenBytes() - before)
         const isEmpty = operation.probe !== undefined && isNullArray(reply)
-        if (!isEmpty) link.served?.(reply)
+        if (!isEmpty) waiter.served?.(reply)
         if (!isEmpty || hasLeft) end(reply)
         return !isEmpty
       },
@@ -228,7 +226,7 @@ export class Blocking {
     if (deletedReply !== undefined)
       client.lose = (key, type) => end(type === undefined ? deletedReply(key) : wrongType)
     const timer = timeoutMs > 0 ? this.#time.startTimer(timeoutMs, leave) : undefined
-    const stopPolling = operation.poll && this.#startPolling(operation, caller)
+    const stopPolling = operation.poll && this.#startPolling(operation, call)
     gone.addEventListener('abort', leave)
     clients.add(client)
     // The requests that an always-writable node forwards have no id.

@@ -1,6 +1,5 @@
 import type { NodeBudget } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
-import type { NodeId } from '../../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../../admin-state/index.ts'
 import type { Reply, ReplyWriter } from '../../codec/index.ts'
 import { mayGrow, type Watch } from '../../commands/index.ts'
@@ -32,7 +31,6 @@ import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import type { Tracking } from './tracking.ts'
-import type { Presence } from './waiting-clients.ts'
 
 /** The consistent databases and the code of their function libraries, at one moment. */
 export interface Frozen {
@@ -65,17 +63,24 @@ export interface Sentinel {
   settled(): SentinelView | Promise<SentinelView>
 }
 
-/** The state that all clients of a node share. Connections have one on database 0, stand-ins one on the consistent databases. */
-export interface ServerState {
+/** The databases of one replication mode, as this node runs commands on them. A leader has one for each of its terms. */
+export interface Engine {
   databaseOf(number: number): Database
   watch(): Watch
   readonly peers: Peers
-  /** Undefined unless commands run on the consistent databases here. */
+  /** Only a leader of consistent databases has these two. */
   readonly announce: ConsistentBackend['announce'] | undefined
-  /** Undefined unless commands run at a leader here. */
   readonly slotKeys: SlotKeys | undefined
   /** What waits for the log of the consistent databases. It only rises during a task. */
   writtenBytes(): number
+  readonly publisher: Publisher
+  readonly blocking: Blocking
+}
+
+/** The state that all clients of a node share. */
+export interface ServerState {
+  /** The engine of what needs no leader: the always-writable database 0, and the commands about a connection. */
+  readonly local: Engine
   /** Whether this is more than one transaction may write. */
   isTooMuch(bytes: number): boolean
   /** Undefined: there is only the always-writable database 0. */
@@ -90,10 +95,8 @@ export interface ServerState {
   readonly replyWriter: ReplyWriter
   readonly budget: NodeBudget
   readonly channels: Channels
-  readonly publisher: Publisher
   readonly tracking: Tracking
   readonly scripts: Scripts
-  readonly blocking: Blocking
   readonly clients: ReadonlySet<Client>
   readonly counts: RedisCounts
   readonly startedMs: number
@@ -131,24 +134,6 @@ export interface Link {
   stream?(chunks: AsyncIterable<string>): Promise<void>
   /** Replies to the requests that wait for their turn, as far as the script lets it. Only a connection has it. */
   replyDuring?(script: EarlyReplier): void
-  /** The node of a stand-in's client. */
-  readonly node?: NodeId
-  /** That node is out of reach, so an element that it pops would be lost. */
-  isCutOff?(): boolean
-  /** Asked before a blocked client takes something. */
-  presence?(): Presence
-  /** A blocked client has got an element. It is called in the task that has popped it. */
-  served?(reply: Reply): void
-}
-
-/** The context of one execution of a command. */
-export interface Call {
-  readonly client: Client
-  readonly database: Database
-  /** Nothing blocks in a transaction. */
-  readonly isInTransaction: boolean
-  /** Undefined if someone in this process reads the replies. */
-  readonly out: ReplyWriter | undefined
 }
 
 const shortages = {
@@ -182,6 +167,8 @@ export class Client implements Subscriber {
   tracksScripts = false
   /** Its replies are read in this process, so they must not come `encoded`. */
   isSideSession = false
+  /** It is the node itself, and needs no permission. */
+  isInternal = false
   /** In the sharded database it gets no redirects, and its commands without keys cover all slots. */
   reachesAllSlots = false
   name = ''
@@ -192,7 +179,7 @@ export class Client implements Subscriber {
   hasLeft = false
   /** Only the client of a connection has one. */
   guard: WriteGuard | undefined
-  /** Made on first use: most stand-ins never block. */
+  /** Made on first use: most clients never block. */
   #gone: AbortController | undefined
   #taskWithRoom = -1
 
@@ -263,7 +250,7 @@ export class Client implements Subscriber {
     if (resource === 'disk') return shortages.disk
     if (limit?.canEvict() === true) return undefined
     const isPolicyIdle = !this.isConsistent && this.server.admin.settings.current.policy !== 'noeviction'
-    return isPolicyIdle && !this.server.peers.isAlone() ? shortages.inCluster : shortages.memory
+    return isPolicyIdle && !this.server.local.peers.isAlone() ? shortages.inCluster : shortages.memory
   }
 
   /** Whether the request can add data, and this node has heard that its leader has no room. */

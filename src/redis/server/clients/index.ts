@@ -2,18 +2,20 @@
  * redis/server/clients: what the server keeps for a client between its requests, and what it pushes to it.
  *
  * Files in reading order:
- * - `client` with `client-status`, `client-line` and `token-expiry`. `observation` records its commands.
+ * - `client` with `client-status`, `client-line` and `token-expiry`. `call` is the context of its commands, and `observation`
+ *   records them.
  * - Clients that wait: `blocking`, `waiting-clients`, `abandoned-writes`.
  * - Pushes: `publisher`, `tracking`. `forbidden-listeners` closes the clients that may no longer get them.
  * - `migrate-target`: the connection that MIGRATE opens to another server.
  */
-export { abandoned, type GuardedClient, hasWrite, mayStartWrite } from './abandoned-writes.ts'
-export { Blocking, type Waits } from './blocking.ts'
+export { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
+export { Blocking, type Waiter, type Waits } from './blocking.ts'
+export { Call } from './call.ts'
 export {
-  type Call,
   Client,
   type ConsistentDatabases,
   type EarlyReplier,
+  type Engine,
   type Frozen,
   type Link,
   type Sentinel,

@@ -6,7 +6,8 @@ import type { NewDenial } from '../../admin-state/index.ts'
 import { isLong, type Reply, type ReplySink } from '../../codec/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
 import { isError, isReady, type Replies, type Request, type Work } from '../requests/index.ts'
-import type { Call, Client } from './client.ts'
+import type { Call } from './call.ts'
+import type { Client } from './client.ts'
 import { describeClient } from './client-line.ts'
 
 export type Context = 'toplevel' | 'multi' | 'lua'
@@ -19,31 +20,35 @@ const untimed = -1
 /** ACL LOG copies so much of a key or a user name. A slice would keep the whole input in memory. */
 const deniedSizeMax = 256
 
+/** A client with the database in which its command runs. */
+type Place = Pick<Call, 'client' | 'databaseNumber'>
+
 /** Call it right before a command runs, and pass the result to `ended`. */
-export function beginning(client: Client, request: Request, context: Context): number {
-  return isRecorded(client, request)
-    ? begin(client, request, context, statisticsOf(client, request))
+export function beginning(place: Place, request: Request, context: Context): number {
+  return isRecorded(place.client, request)
+    ? begin(place, request, context, statisticsOf(place.client, request))
     : untimed
 }
 
-function begin(client: Client, request: Request, context: Context, { calls }: CommandStatistics): number {
-  const { monitors, settings, options } = client.server.admin
-  if (monitors.isOn && isMonitored(request)) showToMonitors(client, request.args, context)
+function begin(place: Place, request: Request, context: Context, { calls }: CommandStatistics): number {
+  const { monitors, settings, options } = place.client.server.admin
+  if (monitors.isOn && isMonitored(request)) showToMonitors(place, request.args, context)
   const isSampled = (request.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
   return isSampled && calls % callsPerTiming !== 0 ? untimed : options.time.monotonicMs()
 }
 
 /** Runs and records a data command: alone, in a transaction, or called by a script. */
 export function runOnData(
-  { client, database }: Call,
+  call: Call,
   request: Request,
   context: Context,
   out?: ReplySink,
 ): Reply | Steps<Reply> {
-  if (!isRecorded(client, request)) return database.start(request, out)
+  const { client } = call
+  if (!isRecorded(client, request)) return call.start(request, out)
   const statistics = statisticsOf(client, request)
-  const beganMs = begin(client, request, context, statistics)
-  const work = database.start(request, out)
+  const beganMs = begin(call, request, context, statistics)
+  const work = call.start(request, out)
   if (isLong(work)) return countAfter(client, request, beganMs, work)
   if (beganMs === untimed && !isError(work))
     statistics.add(client.server.admin.settings.current.tracksLatency)
@@ -118,15 +123,23 @@ function noteDuration(client: Client, request: Request, beganMs: number): number
 }
 
 /** A monitor does not see its own commands. */
-export function showToMonitors(client: Client, args: readonly string[], context: Context = 'toplevel'): void {
+export function showToMonitors(
+  { client, databaseNumber }: Place,
+  args: readonly string[],
+  context: Context = 'toplevel',
+): void {
   const { monitors } = client.server.admin
-  if (monitors.isOn && client.status.monitor === undefined && client.databaseNumber !== systemDatabase)
-    monitors.show(client.databaseNumber, context === 'lua' ? context : client.link.remote, args)
+  if (monitors.isOn && client.status.monitor === undefined && databaseNumber !== systemDatabase)
+    monitors.show(databaseNumber, context === 'lua' ? context : client.link.remote, args)
 }
 
 /** Runs and records a command where speed does not matter. */
 export function observed(client: Client, request: Request, run: () => Work): Work {
-  return ended(client, request, beginning(client, request, 'toplevel'), run())
+  return ended(client, request, beginning(placeOf(client), request, 'toplevel'), run())
+}
+
+function placeOf(client: Client): Place {
+  return { client, databaseNumber: client.databaseNumber }
 }
 
 /** Records a request that may not run. */
@@ -147,7 +160,7 @@ function noteFailure(client: Client, request: Request, reply: Reply | undefined)
   statisticsOf(client, request).failed++
   // An aborted transaction runs nowhere.
   if (command.name === 'EXEC' && reply.error.startsWith('EXECABORT'))
-    for (const name of ['multi', 'exec']) showToMonitors(client, [name])
+    for (const name of ['multi', 'exec']) showToMonitors(placeOf(client), [name])
   if (subcommand !== undefined && reply.error.startsWith('NOPERM'))
     deny(client, {
       reason: 'command',

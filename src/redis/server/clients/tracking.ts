@@ -22,10 +22,11 @@ interface Client {
   readonly link: { readonly id: number; push(reply: Reply, isUrgent: boolean): void; close(): void }
   readonly server: {
     readonly clients: { has(client: Client): boolean }
-    readonly publisher: Publisher
-    readonly peers: Peers
-    readonly announce: ConsistentBackend['announce'] | undefined
-    databaseOf(number: number): Database
+    readonly local: {
+      readonly publisher: Publisher
+      readonly peers: Peers
+      databaseOf(number: number): Database
+    }
   }
   readonly login: Login
   readonly sharding: Sharding | undefined
@@ -35,6 +36,13 @@ interface Client {
   readonly isEnding: boolean
   isNoLoop: boolean
   tracksScripts: boolean
+}
+
+/** The parts of a `Call` that tracking needs. */
+interface Call {
+  readonly client: Client
+  readonly engine: { readonly announce: ConsistentBackend['announce'] | undefined }
+  readKeys: StringSet | undefined
 }
 
 export interface TrackingOptions {
@@ -187,23 +195,20 @@ export class Tracking {
    * Runs a script of a client that tracks keys. If it reads any, they are remembered with those that it names. For the client of
    * another node, a notice does that, in its place among the changes.
    */
-  runScript<Call extends { readonly client: Client; readonly database: Database }>(
+  runScript(
     call: Call,
     { keys: named = [] }: Request,
-    run: (call: Call) => Reply | Steps<Reply>,
+    run: () => Reply | Steps<Reply>,
   ): Reply | Steps<Reply> {
-    const { link, server } = call.client
+    const { link } = call.client
     const read = new StringSet()
-    const start: Database['start'] = (request) => {
-      if (request.command.access === 'read') for (const key of request.keys ?? []) read.add(key)
-      return call.database.start(request)
-    }
-    const work = run({ ...call, database: { start, atOnce: (steps) => call.database.atOnce(steps) } })
-    return afterSteps(work, (reply: Reply) => {
+    call.readKeys = read
+    return afterSteps(run(), (reply: Reply) => {
+      call.readKeys = undefined
       if (read.size === 0) return reply
       for (const key of named) read.add(key)
       if (!this.scriptHasRead(link.id, read))
-        server.announce?.(noticeKinds.scriptReads, [`${link.id}`, ...read])
+        call.engine.announce?.(noticeKinds.scriptReads, [`${link.id}`, ...read])
       return reply
     })
   }
@@ -247,15 +252,15 @@ export class Tracking {
   }
 
   /** Runs a batch of a client with NOLOOP. At the leader, notices around its effects tell the client's node whose they are. */
-  *asWriter({ link, isConsistent, server }: Client, begin: () => Work): Steps<Replies> {
+  *asWriter({ client: { link, isConsistent }, engine }: Call, begin: () => Work): Steps<Replies> {
     const removed: string[] = []
-    server.announce?.(noticeKinds.writerBegins, [`${link.id}`])
+    engine.announce?.(noticeKinds.writerBegins, [`${link.id}`])
     this.writer = { id: link.id, isConsistent, removed }
     try {
       return yield* stepsOf(begin())
     } finally {
       this.endWriter(removed, isConsistent)
-      server.announce?.(noticeKinds.writerEnds, removed)
+      engine.announce?.(noticeKinds.writerEnds, removed)
     }
   }
 
@@ -283,7 +288,7 @@ export class Tracking {
 
 /** Whether this node has a replica of all keys in the client's database. */
 export function hasAllKeys({ server, isConsistent }: Client): boolean {
-  return isConsistent ? server.publisher.shared?.hasReplica === true : !server.peers.isSharded()
+  return isConsistent ? server.local.publisher.shared?.hasReplica === true : !server.local.peers.isSharded()
 }
 
 /** An always-writable cluster deletes a key long after its expiry, so one with a TTL must not be cached. */
@@ -291,6 +296,6 @@ function isFollowed(client: Client, key: string): boolean {
   const { server, isConsistent } = client
   if (client.sharding !== undefined) return client.sharding.hasReplicaOf(slotOf(key))
   if (!hasAllKeys(client)) return false
-  if (isConsistent || server.peers.isAlone()) return true
-  return Number(finish(server.databaseOf(0).start(Request.probe(['PTTL', key])))) < 0
+  if (isConsistent || server.local.peers.isAlone()) return true
+  return Number(finish(server.local.databaseOf(0).start(Request.probe(['PTTL', key])))) < 0
 }

@@ -1,6 +1,6 @@
 import { QuorateError, type Steps, stepsOf } from '../../../base/util/index.ts'
 import type { Strings } from '../../admin-state/index.ts'
-import type { Client, ServerState } from '../clients/index.ts'
+import type { Client, Engine, ServerState } from '../clients/index.ts'
 import { inList, type Request, type Work } from '../requests/index.ts'
 import { aclCommand } from './acl-command.ts'
 import { clientRequests, clientSubcommands } from './client-command.ts'
@@ -15,7 +15,9 @@ import { runSubcommand } from './subcommands.ts'
 const nodeRequests = [...clientRequests, ...diagnosisRequests, readStatistics, resetStatistics]
 
 /** The commands that describe and manage the server. */
-export const adminCommands: Readonly<Record<string, (client: Client, request: Request) => Work>> = {
+export const adminCommands: Readonly<
+  Record<string, (client: Client, request: Request, engine: Engine) => Work>
+> = {
   ACL: aclCommand,
   CLIENT: (client, request) => runSubcommand(clientSubcommands, client, request),
   CLUSTER: clusterCommand,

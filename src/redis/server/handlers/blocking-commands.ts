@@ -7,31 +7,31 @@ import {
   readStreamsRequest,
   withoutBlockOption,
 } from '../../commands/index.ts'
-import type { Call } from '../clients/index.ts'
+import type { Call, Context } from '../clients/index.ts'
 import { type Database, type Replies, Request } from '../requests/index.ts'
 
 /** The longest WAIT, also for a timeout of 0. */
 export const waitMsMax = 3_600_000
 
 /** Runs a blocking pop, XREAD or XREADGROUP. */
-export function* runBlockingCommand(call: Call, request: Request): Steps<Replies> {
+export function* runBlockingCommand(call: Call, request: Request, context: Context): Steps<Replies> {
   const { args, command } = request
-  const operation = command.server?.parsePop?.(args.slice(1)) ?? (yield* parseStreamRead(call.database, args))
-  if (operation === undefined) return [yield* stepsOf(call.database.start(request))]
+  const operation = command.server?.parsePop?.(args.slice(1)) ?? (yield* parseStreamRead(call, args))
+  if (operation === undefined) return [yield* stepsOf(call.start(request))]
   return 'error' in operation
     ? [operation]
-    : yield* call.client.server.blocking.take(operation, call, request)
+    : yield* call.engine.blocking.take(operation, call, context === 'toplevel' ? request : undefined)
 }
 
 /** WAIT and WAITAOF. They differ only in their form, because a replica syncs each write before it acknowledges it. */
-export function waitForReplicas(call: Call, request: Request): Replies {
+export function waitForReplicas(call: Call, request: Request, context: Context): Replies {
   const wanted = readReplicaCount(request)
   if (typeof wanted === 'object') return [wanted]
   const limitMs = parseIndex(request.args.at(-1) ?? '')
   if (limitMs === undefined) return [{ error: 'ERR timeout is not an integer or out of range' }]
   if (limitMs < 0) return [{ error: 'ERR timeout is negative' }]
-  const waitMs = call.isInTransaction ? 0 : Math.min(limitMs || waitMsMax, waitMsMax)
-  const found = call.client.server.peers.waitForReplicas(Math.max(0, wanted), waitMs, call.client.gone)
+  const waitMs = context === 'toplevel' ? Math.min(limitMs || waitMsMax, waitMsMax) : 0
+  const found = call.engine.peers.waitForReplicas(Math.max(0, wanted), waitMs, call.waiter.gone)
   return typeof found === 'number'
     ? [waitReply(request, found)]
     : found.then((count) => [waitReply(request, count)])

@@ -6,12 +6,21 @@
 import type { Steps } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { LimitError } from '../../lua/index.ts'
-import { attemptTimes, type Caller } from '../../scripting/index.ts'
-import { type Client, type EarlyReplier, observed, rejected } from '../clients/index.ts'
+import { attemptTimes, type Caller as ScriptCaller } from '../../scripting/index.ts'
+import {
+  type Call,
+  type Client,
+  type EarlyReplier,
+  type Engine,
+  observed,
+  rejected,
+} from '../clients/index.ts'
 import { type Batch, notAllowed, ok, type Request } from '../requests/index.ts'
 import { functionStatistics } from './function-commands.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { notBusy } from './script-cache-commands.ts'
+
+type Caller = Pick<Call, 'client' | 'engine'>
 
 /** A script or function in a pause, or between two attempts. */
 class BusyScript implements EarlyReplier {
@@ -23,12 +32,12 @@ class BusyScript implements EarlyReplier {
   beganMs: number | undefined
   readonly #user: string | undefined
   readonly #kind: 'SCRIPT' | 'FUNCTION'
-  readonly #owner: Client
+  readonly #engine: Engine
   readonly #request: Request
 
-  constructor(owner: Client, request: Request) {
-    this.#user = owner.login.user
-    this.#owner = owner
+  constructor({ client, engine }: Caller, request: Request) {
+    this.#user = client.login.user
+    this.#engine = engine
     this.#request = request
     this.#kind = request.command.name.startsWith('FCALL') ? 'FUNCTION' : 'SCRIPT'
   }
@@ -60,7 +69,7 @@ class BusyScript implements EarlyReplier {
       login.user === this.#user || login.mayAdminister('function|stats') ? args : args.slice(0, 2)
     const nowMs = server.admin.options.time.monotonicMs()
     const durationMs = Math.floor(nowMs - (this.beganMs ?? nowMs))
-    const system = systemKeysOf(this.#owner) ?? server.scripts.libraryCopy.system
+    const system = systemKeysOf(this.#engine) ?? server.scripts.libraryCopy.system
     return functionStatistics(system, {
       map: ['name', args[1] ?? '', 'command', command, 'duration_ms', durationMs],
     })
@@ -84,9 +93,8 @@ function isKillRequest(request: Request): boolean {
  * For a leader: the reply to a batch that need not wait for its turn. It shows no data. A kill never waits, because a script that
  * begins meanwhile would keep it waiting to its end.
  */
-export function replyBeforeTurn(client: Client, { isTransaction, requests }: Batch): Reply | undefined {
-  const request = isTransaction ? undefined : requests[0]
-  if (request === undefined) return undefined
+export function replyBeforeTurn(client: Client, request: Batch): Reply | undefined {
+  if (request.isTransaction) return undefined
   const reply = busyScriptOf(client)?.replyTo(client, request)
   return reply ?? (isKillRequest(request) ? recorded(client, request, notBusy) : undefined)
 }
@@ -106,17 +114,13 @@ export function busyScriptOf({ server: { turns } }: Client): EarlyReplier | unde
   return turns.pausedFor instanceof BusyScript ? turns.pausedFor : undefined
 }
 
-function mayPause({ server }: Client): boolean {
-  return server.announce !== undefined
-}
-
-/** The `pause` of the script of `request`. */
-export function pausesOf(client: Client, request: Request): Caller['pause'] {
-  if (!mayPause(client)) return undefined
+/** The `pause` of the script of `request`. Only the leader of consistent databases can pause one. */
+export function pausesOf(call: Call, request: Request): ScriptCaller['pause'] {
+  if (call.engine.announce === undefined) return undefined
   let script: BusyScript | undefined
   return (workMs) => {
-    script ??= new BusyScript(client, request)
-    return pause(client, script, workMs)
+    script ??= new BusyScript(call, request)
+    return pause(call.client, script, workMs)
   }
 }
 
@@ -137,24 +141,25 @@ function replyToWaiting({ server: { clients } }: Client, script: BusyScript): vo
 }
 
 /** False with the default setting: the limit of a script ends it before the threshold. */
-export function runsInAttempts(client: Client): boolean {
+export function runsInAttempts({ client, engine }: Caller): boolean {
   const { admin, scripts } = client.server
-  return !mayPause(client) && scripts.canInterruptAfter(admin.settings.current.busyMs)
+  return engine.announce === undefined && scripts.canInterruptAfter(admin.settings.current.busyMs)
 }
 
 /** The result of `run`, which runs the script of `request` and has no other effect. `ifKilled` makes one of the error. */
 export function* inAttempts<Result>(
-  client: Client,
+  caller: Caller,
   request: Request,
   run: () => Result,
   ifKilled: (error: Reply) => Result,
 ): Steps<Result> {
-  const { admin, scripts, turns, peers } = client.server
-  const script = new BusyScript(client, request)
+  const { client, engine } = caller
+  const { admin, scripts, turns } = client.server
+  const script = new BusyScript(caller, request)
   script.isBusy = true
   script.beganMs = admin.options.time.monotonicMs()
   for (const ms of attemptTimes(admin.settings.current.busyMs)) {
-    const attempt = scripts.attempt(ms, peers.isAlone(), run)
+    const attempt = scripts.attempt(ms, engine.peers.isAlone(), run)
     if (attempt !== undefined) return attempt.result
     replyToWaiting(client, script)
     yield* turns.pauseFor(script, 0)

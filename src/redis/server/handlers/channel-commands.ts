@@ -1,7 +1,7 @@
 import { eachInSteps, mapInSteps, type Steps, StringSet, stepsOf } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { Glob } from '../../commands/index.ts'
-import type { Client } from '../clients/index.ts'
+import type { Client, Engine } from '../clients/index.ts'
 import {
   type Channels,
   type Replies,
@@ -26,10 +26,10 @@ const leaderMsMax = 500
 
 /** PUBLISH and SPUBLISH. */
 export function publish(
-  { server }: Client,
+  { publisher }: Engine,
   { command, args: [, channel = '', text = ''] }: Request,
 ): Steps<number> {
-  return server.publisher.publish(
+  return publisher.publish(
     command.name === 'SPUBLISH' ? { channel, text, isSharded: true } : { channel, text },
   )
 }
@@ -39,8 +39,8 @@ export function publish(
  * Other clients need no leader, but wait briefly for one that is there: it would leave their messages out of the log.
  */
 export function subscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
-  const { turns, publisher } = client.server
-  const { shared } = publisher
+  const { turns, local } = client.server
+  const { shared } = local.publisher
   if (shared === undefined || !client.isConsistent) return thenRegister(client, add(client, kind, names))
   const subscribed = shared.catchUp(majorityMsMax).then(async (refusal) => {
     if (refusal !== undefined) return [refusal]
@@ -81,7 +81,7 @@ function* afterLastMessages(
   end: () => Work,
 ): Steps<Replies> {
   const { server, subscriptions, isConsistent } = client
-  const { shared } = server.publisher
+  const { shared } = server.local.publisher
   if (shared === undefined || !isConsistent || subscriptions.count === 0) return yield* stepsOf(end())
   for (const kind of kinds) {
     const ending = names.length === 0 ? subscriptions[kind].keys() : names
@@ -110,7 +110,7 @@ export function* endMovedSubscriptions(
 
 function* thenRegister({ server }: Client, steps: Steps<readonly Reply[]>): Steps<Replies> {
   const replies = yield* steps
-  const { shared } = server.publisher
+  const { shared } = server.local.publisher
   return shared?.hasLeader === true ? shared.whenRegistered(leaderMsMax).then(() => replies) : replies
 }
 
@@ -146,26 +146,30 @@ function* remove(
 }
 
 export const pubsubSubcommands: Subcommands = {
-  CHANNELS: (client, args) => listChannels(client, 'channels', args),
-  SHARDCHANNELS: (client, args) => listChannels(client, 'shardChannels', args),
-  NUMSUB: (client, names) => countSubscribers(client, 'channels', names),
-  SHARDNUMSUB: (client, names) => countSubscribers(client, 'shardChannels', names),
-  *NUMPAT({ server }) {
-    return [(yield* namesIn(server.publisher.audience(), 'patterns', undefined)).length]
+  CHANNELS: (_, args, engine) => listChannels(engine, 'channels', args),
+  SHARDCHANNELS: (_, args, engine) => listChannels(engine, 'shardChannels', args),
+  NUMSUB: (_, names, engine) => countSubscribers(engine, 'channels', names),
+  SHARDNUMSUB: (_, names, engine) => countSubscribers(engine, 'shardChannels', names),
+  *NUMPAT(_client, _args, { publisher }) {
+    return [(yield* namesIn(publisher.audience(), 'patterns', undefined)).length]
   },
 }
 
-function* listChannels({ server }: Client, kind: SubscriptionKind, args: readonly string[]): Steps<Replies> {
+function* listChannels(
+  { publisher }: Engine,
+  kind: SubscriptionKind,
+  args: readonly string[],
+): Steps<Replies> {
   const glob = args.length > 1 ? syntaxError : Glob.parse(args[0] ?? '*')
-  return ['error' in glob ? glob : yield* namesIn(server.publisher.audience(), kind, glob)]
+  return ['error' in glob ? glob : yield* namesIn(publisher.audience(), kind, glob)]
 }
 
 function* countSubscribers(
-  { server }: Client,
+  { publisher }: Engine,
   kind: SubscriptionKind,
   names: readonly string[],
 ): Steps<Replies> {
-  const audience = server.publisher.audience()
+  const audience = publisher.audience()
   const countOf = (name: string): number =>
     audience.reduce((sum, one) => sum + one.subscriberCount(kind, name), 0)
   const counts: Reply[] = []

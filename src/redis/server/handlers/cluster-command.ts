@@ -10,7 +10,7 @@ import {
   type Topology,
 } from '../../slots/index.ts'
 import { slotCount, slotOf } from '../../structures/index.ts'
-import type { Client } from '../clients/index.ts'
+import type { Client, Engine } from '../clients/index.ts'
 import { executeOn, inList, Request, type Sharding, type SlotKeys, type Work } from '../requests/index.ts'
 import { runSubcommand, type Subcommands } from './subcommands.ts'
 
@@ -32,30 +32,32 @@ const subcommands: Subcommands = {
   REPLICAS: (client, [name = '']) => describe(client, (topology) => replicasOf(topology, name)),
   SLAVES: (client, [name = '']) => describe(client, (topology) => replicasOf(topology, name)),
   KEYSLOT: (_, [key = '']) => [slotOf(key)],
-  COUNTKEYSINSLOT: (client, args) => {
+  COUNTKEYSINSLOT: (client, args, { slotKeys }) => {
     const slot = parseIndex(args[0] ?? '')
     if (slot === undefined) return [notInteger]
     if (slot < 0 || slot >= slotCount) return [{ error: 'ERR Invalid slot' }]
     const request = new Request(['CLUSTER', 'COUNTKEYSINSLOT', ...args])
-    return onSlot(client, { request, slot, needs: ['DBSIZE'], none: 0 }, (keys) => keys.countIn(slot))
+    return onSlot(client, { request, slot, slotKeys, needs: ['DBSIZE'], none: 0 }, (keys) =>
+      keys.countIn(slot),
+    )
   },
-  GETKEYSINSLOT: (client, args) => {
+  GETKEYSINSLOT: (client, args, { slotKeys }) => {
     const [slot, countMax] = args.map(parseIndex)
     if (slot === undefined || countMax === undefined) return [notInteger]
     if (slot < 0 || slot >= slotCount || countMax < 0)
       return [{ error: 'ERR Invalid slot or number of keys' }]
     const request = new Request(['CLUSTER', 'GETKEYSINSLOT', ...args])
-    return onSlot(client, { request, slot, needs: ['KEYS', '*'], none: [] }, function* (keys) {
+    return onSlot(client, { request, slot, slotKeys, needs: ['KEYS', '*'], none: [] }, function* (keys) {
       return yield* listOf(yield* keys.keysIn(slot, countMax), String)
     })
   },
 }
 
-export function clusterCommand(client: Client, request: Request): Work {
+export function clusterCommand(client: Client, request: Request, engine: Engine): Work {
   if (client.sharding === undefined) return [{ error: 'ERR This instance has cluster support disabled' }]
   if (arranging.test(request.args[1] ?? ''))
     return [{ error: 'ERR Quorate places its shards itself. To see where they are, run "quorate members"' }]
-  return runSubcommand(subcommands, client, request)
+  return runSubcommand(subcommands, client, request, engine)
 }
 
 async function describe(
@@ -84,6 +86,8 @@ function replicasOf(topology: Topology, name: string): Reply {
 interface SlotRead {
   readonly request: Request
   readonly slot: number
+  /** Undefined unless the request runs at the leader of the slot. */
+  readonly slotKeys: SlotKeys | undefined
   /** A request that reveals as much. */
   readonly needs: readonly string[]
   /** As in Redis, the reply of a node that clients do not know as the slot's primary or its replica. */
@@ -92,8 +96,8 @@ interface SlotRead {
 
 /** Takes the request to the leader of the slot, and answers it there. */
 function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Reply | Steps<Reply>): Work {
-  const { request, slot, needs, none } = read
-  const { slotKeys, consistent } = client.server
+  const { request, slot, slotKeys, needs, none } = read
+  const { consistent } = client.server
   const refusal = client.login.refusalOf(Request.derived(needs))
   if (refusal !== undefined) return [refusal]
   if (slotKeys !== undefined) return inList(stepsOf(answer(slotKeys)))
@@ -102,9 +106,8 @@ function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Repl
       ranges.some(({ first, end }) => first <= slot && slot < end),
     )
     if (primary?.node.id !== self && primary?.replicas.some(({ id }) => id === self) !== true) return none
-    const batch = { requests: [request], isTransaction: false }
     const [reply = null] =
-      consistent === undefined ? [] : await executeOn(consistent.storeFor(client), [batch], 'structured')
+      consistent === undefined ? [] : await executeOn(consistent.storeFor(client), [request], 'structured')
     return reply
   })
 }

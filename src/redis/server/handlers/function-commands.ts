@@ -13,7 +13,7 @@ import {
   libraryNames,
   type SystemKeys,
 } from '../../scripting/index.ts'
-import type { Client } from '../clients/index.ts'
+import type { Client, Engine } from '../clients/index.ts'
 import { executeOn, inList, isError, notAllowed, ok, Request, unknownSubcommand } from '../requests/index.ts'
 import { noLibraries, systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
 import { notBusy } from './script-cache-commands.ts'
@@ -22,13 +22,19 @@ import type { Subcommands } from './subcommands.ts'
 /** Stands for any request that adds data. */
 const anyWrite = ['SET', '', '']
 
-type Handler = (client: Client, system: SystemKeys, args: readonly string[]) => Reply | Steps<Reply>
+/** A client at the leader. */
+interface Caller {
+  readonly client: Client
+  readonly engine: Engine
+}
+
+type Handler = (caller: Caller, system: SystemKeys, args: readonly string[]) => Reply | Steps<Reply>
 
 const handlers: Readonly<Record<string, Handler>> = {
-  LOAD: (client, system, args) => {
+  LOAD: (caller, system, args) => {
     const option = args.slice(0, -1).find((one) => !/^replace$/i.test(one))
     if (option !== undefined) return { error: `ERR Unknown option given: ${option.slice(0, 128)}` }
-    const names = load(client, system, args.slice(-1), args.length > 1 ? 'REPLACE' : 'APPEND')
+    const names = load(caller, system, args.slice(-1), args.length > 1 ? 'REPLACE' : 'APPEND')
     return Array.isArray(names) ? names[0] : names
   },
   RESTORE: restore,
@@ -58,43 +64,44 @@ export function functionStatistics(system: SystemKeys, running: Reply): Reply {
 }
 
 function atLeader(word: string, handler: Handler): Subcommands[string] {
-  return (client, args) => {
+  return (client, args, engine) => {
     // The code of a library may hold secrets.
     const isForRoot = args.some((arg) => /^withcode$/i.test(arg))
     const name = `function|${word.toLowerCase()}`
     if (isForRoot && !client.login.mayAdminister(name)) return [notAllowed(name)]
-    const system = systemKeysOf(client)
-    if (system !== undefined) return inList(withSystemKeys(system, (keys) => handler(client, keys, args)))
-    const batch = { requests: [new Request(['FUNCTION', word, ...args])], isTransaction: false }
+    const system = systemKeysOf(engine)
+    if (system !== undefined)
+      return inList(withSystemKeys(system, (keys) => handler({ client, engine }, keys, args)))
+    const request = new Request(['FUNCTION', word, ...args])
     const store = client.server.consistent?.storeFor(client)
-    return store === undefined ? [noLibraries] : executeOn(store, [batch], 'structured')
+    return store === undefined ? [noLibraries] : executeOn(store, [request], 'structured')
   }
 }
 
 function load(
-  client: Client,
+  { client, engine: { peers } }: Caller,
   system: SystemKeys,
   codes: readonly string[],
   policy: 'APPEND' | 'REPLACE' | 'FLUSH',
 ): Reply {
-  const { scripts, peers } = client.server
+  const { scripts } = client.server
   const reply = client.shortageFor(anyWrite) ?? scripts.loadLibraries(codes, policy, peers.isAlone(), system)
   const isLate = isError(reply) && reply.error.startsWith('ERR The script was ended because it ran too long')
   return isLate ? { error: 'ERR Error registering functions: ERR FUNCTION LOAD timeout' } : reply
 }
 
-function* restore(client: Client, system: SystemKeys, args: readonly string[]): Steps<Reply> {
+function* restore(caller: Caller, system: SystemKeys, args: readonly string[]): Steps<Reply> {
   if (args.length > 2) return unknownSubcommand('function', 'restore')
   const policy = args[1]?.toUpperCase() ?? 'APPEND'
   if (policy !== 'APPEND' && policy !== 'REPLACE' && policy !== 'FLUSH')
     return { error: 'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.' }
   const codes = yield* readLibraries(args[0] ?? '', libraryBytesMax)
-  const names = 'error' in codes ? codes : load(client, system, codes, policy)
+  const names = 'error' in codes ? codes : load(caller, system, codes, policy)
   // Redis has the quotes only in the error of LOAD.
   return isError(names) ? { error: names.error.replace(/^ERR Library '(\w+)'/, 'ERR Library $1') } : ok
 }
 
-function* list(_: Client, system: SystemKeys, args: readonly string[]): Steps<Reply> {
+function* list(_: Caller, system: SystemKeys, args: readonly string[]): Steps<Reply> {
   let hasCode = false
   let pattern: string | undefined
   for (let at = 0; at < args.length; at++) {

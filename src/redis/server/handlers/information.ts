@@ -182,7 +182,7 @@ function percentage(part: number, whole: number): string {
 }
 
 /** Each write is durable before its reply. Health checks read that from the figures of saves. */
-function persistenceFields({ peers, budget, nowMs }: ServerState): Fields {
+function persistenceFields({ local: { peers }, budget, nowMs }: ServerState): Fields {
   const status = budget.shortage('redis')?.resource === 'disk' ? 'err' : 'ok'
   return {
     loading: Number(peers.isLoading()),

@@ -145,7 +145,7 @@ export class Migration {
 
   #isWatchExact(): boolean {
     const { isConsistent, server } = this.#client
-    return isConsistent || (server.peers.isAlone() && server.peers.usesPaxos?.() !== true)
+    return isConsistent || (server.local.peers.isAlone() && server.local.peers.usesPaxos?.() !== true)
   }
 }
 

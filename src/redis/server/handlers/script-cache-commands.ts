@@ -2,7 +2,7 @@
 import type { Reply } from '../../codec/index.ts'
 import { listOf } from '../../commands/index.ts'
 import type { SystemKeys } from '../../scripting/index.ts'
-import type { Client } from '../clients/index.ts'
+import type { Client, Engine } from '../clients/index.ts'
 import { inList, ok, type Work } from '../requests/index.ts'
 import { systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
 import type { Subcommands } from './subcommands.ts'
@@ -14,12 +14,12 @@ const unsharedCountMax = 10_000
 export const notBusy: Reply = { error: 'NOTBUSY No scripts in execution right now.' }
 
 export const scriptSubcommands: Subcommands = {
-  LOAD: (client, [source = '']) => onCache(client, (system) => load(client, system, source)),
-  EXISTS: (client, hashes) => listOfExisting(client, hashes),
-  FLUSH: (client, [mode = 'sync', ...rest]) => {
+  LOAD: (client, [source = ''], engine) => onCache(engine, (system) => load(client, engine, system, source)),
+  EXISTS: listOfExisting,
+  FLUSH: (client, [mode = 'sync', ...rest], engine) => {
     if (rest.length > 0 || !/^a?sync$/i.test(mode))
       return [{ error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }]
-    return onCache(client, (system) => {
+    return onCache(engine, (system) => {
       client.server.scripts.flush(system)
       return ok
     })
@@ -27,17 +27,22 @@ export const scriptSubcommands: Subcommands = {
   KILL: () => [notBusy],
 }
 
-function listOfExisting(client: Client, hashes: readonly string[]): Work {
-  const system = systemKeysOf(client)
+function listOfExisting(client: Client, hashes: readonly string[], engine: Engine): Work {
+  const system = systemKeysOf(engine)
   return inList(listOf(hashes, (sha) => Number(client.server.scripts.has(sha, system))))
 }
 
-function onCache(client: Client, run: (system: SystemKeys | undefined) => Reply): Work {
-  const system = systemKeysOf(client)
+function onCache(engine: Engine, run: (system: SystemKeys | undefined) => Reply): Work {
+  const system = systemKeysOf(engine)
   return system === undefined ? [run(undefined)] : inList(withSystemKeys(system, run))
 }
 
-function load({ server: { scripts, peers } }: Client, system: SystemKeys | undefined, source: string): Reply {
+function load(
+  { server: { scripts } }: Client,
+  { peers }: Engine,
+  system: SystemKeys | undefined,
+  source: string,
+): Reply {
   const sha = scripts.load(source, peers.isAlone(), system)
   const { unshared } = scripts
   if (system === undefined && typeof sha === 'string' && unshared.add(sha).size > unsharedCountMax)

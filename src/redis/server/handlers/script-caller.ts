@@ -46,18 +46,18 @@ export class ScriptCaller implements Caller {
   #uncountedError: string | undefined
 
   constructor(call: Call, script: Request, start: Start) {
-    const { client } = call
+    const { client, engine } = call
     const { args } = script
     this.user = client.login.user
-    this.isAlone = client.server.peers.isAlone()
-    this.system = systemKeysOf(client)
-    this.pause = pausesOf(client, script)
+    this.isAlone = engine.peers.isAlone()
+    this.system = systemKeysOf(engine)
+    this.pause = pausesOf(call, script)
     this.#call = call
     this.#client = client
     this.#script = script
     this.#start = start
     this.#accessCount = client.login.accessCount
-    this.#isSharded = client.sharding !== undefined || client.server.peers.isSharded()
+    this.#isSharded = client.sharding !== undefined || engine.peers.isSharded()
     this.#slot = this.#isSharded && Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
   }
 
@@ -95,7 +95,7 @@ export class ScriptCaller implements Caller {
 
   /** As in a transaction, a command that would block replies at once. */
   #runOnServer(request: Request): Reply | Steps<Reply> {
-    const work = this.#start({ ...this.#call, isInTransaction: true }, request, 'lua')
+    const work = this.#start(this.#call, request, 'lua')
     return afterSteps(work, (replies: Replies) => this.#noted(replyIn(replies)))
   }
 
@@ -115,7 +115,7 @@ export class ScriptCaller implements Caller {
   }
 
   atOnce<Result>(run: () => Result): Result {
-    return this.#call.database.atOnce(run)
+    return this.#call.atOnce(run)
   }
 
   #runOnData(request: Request): Reply | Steps<Reply> {

@@ -2,15 +2,13 @@ import { isSteps, type Steps } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import type { Scripts } from '../../scripting/index.ts'
 import type { Login } from '../access/index.ts'
-import type { Call, Client } from '../clients/index.ts'
+import type { Call } from '../clients/index.ts'
 import { Request } from '../requests/index.ts'
 import { ScriptCaller, type Start } from './script-caller.ts'
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
 export function runScript(call: Call, script: Request, start: Start): Reply | Steps<Reply> {
   const { args, command } = script
-  const { client } = call
-  const { server } = client
   const caller = new ScriptCaller(call, script, start)
   script.hasFlushedAll = false
   const { name, access } = command
@@ -20,26 +18,22 @@ export function runScript(call: Call, script: Request, start: Start): Reply | St
       ? 'evaluateSha'
       : 'evaluate'
   // A SELECT of the script lasts until its end.
-  const { databaseNumber } = client
-  let work: Reply | Steps<Reply> = null
-  try {
-    work = server.scripts[method](args.slice(1), access === 'read', caller)
-    return isSteps(work) ? thenSelect(client, databaseNumber, thenEnd(caller, work)) : caller.end(work)
-  } finally {
-    if (!isSteps(work)) client.databaseNumber = databaseNumber
-  }
+  const { databaseNumber } = call
+  const work = call.client.server.scripts[method](args.slice(1), access === 'read', caller)
+  if (isSteps(work)) return endAfter(work, call, databaseNumber, caller)
+  call.select(databaseNumber)
+  return caller.end(work)
 }
 
-function* thenEnd(caller: ScriptCaller, steps: Steps<Reply>): Steps<Reply> {
-  return caller.end(yield* steps)
-}
-
-function* thenSelect(client: Client, databaseNumber: number, steps: Steps<Reply>): Steps<Reply> {
-  try {
-    return yield* steps
-  } finally {
-    client.databaseNumber = databaseNumber
-  }
+function* endAfter(
+  steps: Steps<Reply>,
+  call: Call,
+  databaseNumber: number,
+  caller: ScriptCaller,
+): Steps<Reply> {
+  const reply = yield* steps
+  call.select(databaseNumber)
+  return caller.end(reply)
 }
 
 /** The request for a node that may not know the script. A source is cached here, because the client may send its hash next. */

@@ -1,7 +1,7 @@
 import { present } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { databaseCount, parseIndex } from '../../commands/index.ts'
-import { type Client, closeListenerAtExpiry } from '../clients/index.ts'
+import { type Call, type Client, closeListenerAtExpiry, type Engine } from '../clients/index.ts'
 import { ok, type Replies, type Request, syntaxError, type Work } from '../requests/index.ts'
 import { adminCommands } from './admin-commands.ts'
 import { subscribe, unsubscribe } from './channel-commands.ts'
@@ -54,12 +54,12 @@ const handlers: Readonly<Record<string, Handler>> = {
 }
 
 /** Runs a well-formed request of kind `session`. */
-export function runSessionCommand(client: Client, request: Request): Work {
+export function runSessionCommand(client: Client, request: Request, engine: Engine): Work {
   const { command, args } = request
   const administer = adminCommands[command.name]
-  if (administer !== undefined) return administer(client, request)
-  if (command.name === 'SCRIPT') return runSubcommand(scriptSubcommands, client, request)
-  if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request)
+  if (administer !== undefined) return administer(client, request, engine)
+  if (command.name === 'SCRIPT') return runSubcommand(scriptSubcommands, client, request, engine)
+  if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request, engine)
   // No slot is ever being imported, so there is nothing to ask for.
   if (command.name === 'ASKING' && client.sharding !== undefined) return [ok]
   // Tools ask for the list of modules when they connect.
@@ -132,13 +132,27 @@ function greet(client: Client, version: 2 | 3, name = client.name): Reply {
 }
 
 export function select(client: Client, index: string): Reply {
+  const number = databaseAt(client, index)
+  if (typeof number !== 'number') return number
+  client.databaseNumber = number
+  return ok
+}
+
+/** The SELECT of a transaction or script. */
+export function selectWithin(call: Call, index: string): Reply {
+  const number = crossesModes(call.client, index) ?? databaseAt(call.client, index)
+  if (typeof number !== 'number') return number
+  call.select(number)
+  return ok
+}
+
+/** Returns the number of the database, or the error if the client cannot select it. */
+function databaseAt(client: Client, index: string): number | { readonly error: string } {
   const number = parseIndex(index)
   if (number === undefined) return { error: 'ERR value is not an integer or out of range' }
   if (number !== 0 && client.sharding !== undefined)
     return { error: 'ERR SELECT is not allowed in cluster mode' }
-  if (!hasDatabase(client, number)) return { error: 'ERR DB index is out of range' }
-  client.databaseNumber = number
-  return ok
+  return hasDatabase(client, number) ? number : { error: 'ERR DB index is out of range' }
 }
 
 /** The error for a SELECT by which a transaction or script would span both modes. */

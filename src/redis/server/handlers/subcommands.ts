@@ -1,15 +1,25 @@
 import { helpOf, type Subcommand, whyLeftOut } from '../../commands/index.ts'
-import type { Client } from '../clients/index.ts'
+import type { Client, Engine } from '../clients/index.ts'
 import { notAllowed, type Request, type Work } from '../requests/index.ts'
 
 /** By name in upper case. A handler gets the arguments after that name, in a valid number. */
-export type Subcommands = Readonly<Record<string, (client: Client, args: readonly string[]) => Work>>
+export type Subcommands = Readonly<
+  Record<string, (client: Client, args: readonly string[], engine: Engine) => Work>
+>
 
 /** An error shows so much of an unknown name. */
 const shownSizeMax = 128
 
-/** Runs a request whose command has subcommands. It checks the arity and the permission, and answers HELP. */
-export function runSubcommand(handlers: Subcommands, client: Client, request: Request): Work {
+/**
+ * Runs a request whose command has subcommands. It checks the arity and the permission, and answers HELP. A command that can run
+ * at a leader must pass its `engine`.
+ */
+export function runSubcommand(
+  handlers: Subcommands,
+  client: Client,
+  request: Request,
+  engine: Engine = client.server.local,
+): Work {
   const { args, command, subcommand } = request
   const action = (args[1] ?? '').slice(0, shownSizeMax)
   const word = action.toUpperCase()
@@ -22,7 +32,7 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
   if (arity < 0 ? args.length < -arity : args.length !== arity)
     return [{ error: `ERR wrong number of arguments for '${name}' command` }]
   if (needsRoot(subcommand) && !client.login.mayAdminister(name)) return [notAllowed(name)]
-  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name, command.facts.subcommands)]
+  return handlers[word]?.(client, args.slice(2), engine) ?? [helpOf(command.name, command.facts.subcommands)]
 }
 
 export function needsRoot({ flags }: Subcommand): boolean {

@@ -4,7 +4,7 @@ import type { Reply } from '../../codec/index.ts'
 import type { FrozenDataset } from '../../dataset/index.ts'
 import { FileWriter, writeDatabase, writeDumpedKey, writeKey } from '../../rdb/index.ts'
 import type { Client, Frozen } from '../clients/index.ts'
-import { isError, ok, type Replies, Request, type Store, syntaxError } from '../requests/index.ts'
+import { batchOf, isError, ok, type Replies, Request, type Store, syntaxError } from '../requests/index.ts'
 
 const chunkBytes = 64 * 1024
 const stepsPerChunkMax = 2_000
@@ -105,7 +105,10 @@ function* inChunks(file: FileWriter, text: string): Iterable<string> {
 
 async function* alwaysWritableKeys(client: Client, store: Store): AsyncIterable<string> {
   const run = async (...requests: readonly (readonly string[])[]): Promise<readonly Reply[]> => {
-    const batch = { requests: requests.map((args) => new Request(args)), isTransaction: requests.length > 1 }
+    const batch = batchOf(
+      requests.map((args) => new Request(args)),
+      requests.length > 1,
+    )
     const [reply = null] = await client.server.turns.run<Replies>(() => store.execute(batch))
     const error = Array.isArray(reply) ? reply.find(isError) : reply
     if (error !== undefined && isError(error)) throw new QuorateError('cancelled', error.error)

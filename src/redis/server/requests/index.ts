@@ -28,9 +28,9 @@ export { argumentBytes, commonSlot, Request } from './request.ts'
 export { crossSlot, refusalAtNode, refusalInScript, type Sharding, spansShards } from './sharding.ts'
 export { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 export {
-  alone,
   type Backend,
   type Batch,
+  batchOf,
   type ConsistentBackend,
   type ConsistentStore,
   type Database,
@@ -49,6 +49,7 @@ export {
   type SlotKeys,
   type Storage,
   type Store,
+  type Transaction,
   type Work,
   watchBroken,
 } from './store.ts'

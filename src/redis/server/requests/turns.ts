@@ -67,13 +67,16 @@ export class Turns {
 
   /** The result of `work`, which may use the data. It is a promise if the work has to wait or pause. */
   run<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
-    if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work)
+    if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work, 'run')
     const begun = work()
     return isSteps(begun) ? this.#runSteps(begun) : begun
   }
 
-  #runInOwnTask<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
-    const task = (): Result | Promise<Awaited<Result>> => this.run(work)
+  #runInOwnTask<Result>(
+    work: () => Result | Steps<Result>,
+    method: 'run' | 'runIsolated',
+  ): Result | Promise<Awaited<Result>> {
+    const task = (): Result | Promise<Awaited<Result>> => this[method](work)
     if (!this.#isBusy) return this.#runFirst(task)
     return new Promise((resolve, reject) => this.#begun.push(() => settle(task, { resolve, reject })))
   }
@@ -83,14 +86,18 @@ export class Turns {
    * does in steps. Otherwise that could pause, and the next command would run in the middle of it.
    */
   runIsolated<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
-    return this.run(() => {
-      this.#isInSteps = true
-      try {
-        return work()
-      } finally {
-        this.#isInSteps = false
-      }
-    })
+    if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work, 'runIsolated')
+    const begun = this.#isolate(work)
+    return isSteps(begun) ? this.#runSteps(begun) : begun
+  }
+
+  #isolate<Work>(work: () => Work): Work {
+    this.#isInSteps = true
+    try {
+      return work()
+    } finally {
+      this.#isInSteps = false
+    }
   }
 
   /**
