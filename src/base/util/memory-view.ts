@@ -1,5 +1,6 @@
 /** One buffer with two views: for single bytes and native calls, and for numbers. */
 export interface MemoryView {
+  readonly buffer: ArrayBuffer
   readonly bytes: Uint8Array
   readonly numbers: DataView
 }
@@ -10,13 +11,14 @@ const wordsSizeMax = 256
 
 export function allocateView(size: number): MemoryView {
   const buffer = new ArrayBuffer(size)
-  return { bytes: new Uint8Array(buffer), numbers: new DataView(buffer) }
+  return { buffer, bytes: new Uint8Array(buffer), numbers: new DataView(buffer) }
 }
 
 /** Copies `size` bytes from offset `first` to offset `at`. The two ranges must not overlap. */
 export function copyBetween(from: MemoryView, first: number, to: MemoryView, at: number, size: number): void {
   if (size > wordsSizeMax) {
-    to.bytes.set(from.bytes.subarray(first, first + size), at)
+    if (from === to) to.bytes.copyWithin(at, first, first + size)
+    else to.bytes.set(new Uint8Array(from.buffer, first, size), at)
     return
   }
   const source = from.numbers

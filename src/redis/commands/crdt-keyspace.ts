@@ -273,6 +273,10 @@ export class CrdtKeyspace implements Keyspace {
     )
   }
 
+  showField(key: string, field: string, out: ReplySink): void {
+    showTextOrNothing(this.field(key, field), out)
+  }
+
   showFields(key: string, parts: FieldParts, out: ReplySink): Steps<void> {
     return showFieldTexts(this.#pairs(key, parts), parts, out)
   }

@@ -1,13 +1,13 @@
 import type { Cells, Dropped } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
-import type { Owner } from '../pieces/index.ts'
+import type { Owner, PieceItems } from '../pieces/index.ts'
 import type { HashOrder, ScoreOrder } from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 import { Fields } from './fields.ts'
 import { List } from './list.ts'
 import { Scores } from './scores.ts'
 import { Stream } from './stream.ts'
-import { mix, sumOfScalar } from './sums.ts'
+import { mix, sumOfScalar, TextSummer } from './sums.ts'
 
 /** The container of one type. */
 interface Items extends Dropped {
@@ -31,6 +31,8 @@ const layouts: Readonly<Record<FieldsName, Layout>> = {
   list: { create: (owner) => new List(owner), emptyBytes: 160 },
   stream: { create: (owner) => new Stream(owner), emptyBytes: 360 },
 }
+
+const summer = new TextSummer()
 
 export function isFieldsName(name: Scalar | undefined): name is FieldsName {
   return typeof name === 'string' && Object.hasOwn(layouts, name)
@@ -87,6 +89,18 @@ export class Collection implements Owner, Dropped {
     if (before !== undefined) this.sum = (this.sum - mix(fieldSum, sumOfScalar(before))) | 0
     if (value !== undefined) this.sum = (this.sum + mix(fieldSum, sumOfScalar(value))) | 0
     return before
+  }
+
+  /** Of a stream. See `Entries.removeFirst`. */
+  removeFirstEntries(takes: (entry: PieceItems) => boolean): number {
+    return (this.items as Stream).entries.removeFirst((entry) => {
+      if (!takes(entry)) return false
+      entry.showName(summer)
+      const idSum = summer.sum
+      entry.showValue(summer)
+      this.sum = (this.sum - mix(idSum, summer.sum)) | 0
+      return true
+    })
   }
 
   /** Returns the old expiry. */

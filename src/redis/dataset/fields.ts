@@ -64,9 +64,16 @@ export class Fields {
     return this.#tree.get(hashOfString(field), field)
   }
 
+  /** Of a text. Returns false if the field does not exist. */
+  showField(field: string, out: ReplySink): boolean {
+    const item = this.#tree.find(hashOfString(field), field)
+    item?.showValue(out)
+    return item !== undefined
+  }
+
   /** Of a text. Undefined if the field does not exist. */
   sizeOf(field: string): number | undefined {
-    return this.#tree.find(hashOfString(field), field, (item) => item.valueLength())
+    return this.#tree.find(hashOfString(field), field)?.valueLength()
   }
 
   put(field: string, value: Scalar | undefined): Scalar | undefined {

@@ -144,8 +144,9 @@ export class FrozenDataset {
     const cell = database.cellOf(key)
     if (value === undefined || cell === noCell) return
     const { values } = database
-    const expiresAt = values.key.open(cell).expiry() ?? Number.POSITIVE_INFINITY
-    const bytes = values.bytesOf(cell) + copyBytes + itemBytes * (values.collectionOf(cell)?.items.count ?? 0)
+    const open = values.key.open(cell)
+    const expiresAt = open.expiry() ?? Number.POSITIVE_INFINITY
+    const bytes = values.bytesOf(open) + copyBytes + itemBytes * (values.collectionOf(open)?.items.count ?? 0)
     this.#copies.push([{ database: number, key, value, expiresAt }, bytes])
     this.#heldBytes += bytes
   }

@@ -25,10 +25,11 @@
  * Trims: `survivors`.
  * Snapshots: `snapshot`, `key-loader`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`, `division`.
  */
-export { Dataset, type Effects } from './dataset.ts'
+export { Dataset } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
 export { EffectDecoder, effectsInChunks } from './effect-decoder.ts'
 export { type Effect, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
 export type { FrozenDataset } from './frozen-dataset.ts'
 export { idOf, type Moment, type Name, targetOf } from './renames.ts'
+export type { Effects } from './sealed-effects.ts'
 export { renameCountIn, systemDatabase } from './state.ts'

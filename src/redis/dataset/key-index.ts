@@ -49,7 +49,7 @@ export class KeyIndex {
 
   /** Updates `expiringHashes` for the key's present value. */
   listHash(key: string, cell: Cell): void {
-    this.#list(key, this.#values.largeOf(cell)?.expiries?.order.at(0)?.score)
+    this.#list(key, this.#values.largeOf(this.#values.key.open(cell))?.expiries?.order.at(0)?.score)
   }
 
   /** Of all keys and fields. Infinity for none. */

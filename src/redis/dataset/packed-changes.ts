@@ -9,7 +9,7 @@ import {
   Slab,
 } from '../../base/util/index.ts'
 import { ItemReader, noCell, putNumber, putSize, sizeOfNumber, sizeOfSize } from '../cells/index.ts'
-import type { TextSink } from '../pieces/index.ts'
+import type { PieceItems, TextSink } from '../pieces/index.ts'
 import { EffectDecoder } from './effect-decoder.ts'
 import { type Effect, type Encoded, formatVersion, putEffect } from './effects.ts'
 import { type Before, isWholeKey, overwrittenSizeMax } from './state.ts'
@@ -133,6 +133,28 @@ export class ChangePacker implements TextSink {
     this.#lastFirst = this.#effectsEnd
     this.#isLastShared = this.#last?.key === effect.key && this.#last.database === effect.database
     this.replaceLast(effect)
+  }
+
+  /**
+   * Adds the removal of a stream's entry, straight from its bytes. `effect` stands for it, with an empty field. Returns the size of
+   * the id.
+   */
+  addRemoval(effect: Effect, entry: PieceItems): number {
+    entry.showValue(this)
+    this.add(effect, undefined)
+    entry.showName(this.#fieldSink)
+    return this.#fieldSink.size
+  }
+
+  /** Replaces the empty field with which the last effect ends. */
+  readonly #fieldSink = {
+    size: 0,
+    bytes: (memory: MemoryView, first: number, size: number): void => {
+      const at = putSize(this.#page.bytes, this.#effectsEnd - sizeOfSize(0), size)
+      copyBetween(memory, first, this.#page, at, size)
+      this.#effectsEnd = at + size
+      this.#fieldSink.size = size
+    },
   }
 
   /** The last effect must write to the same place. Its undo stays. */

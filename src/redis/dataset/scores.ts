@@ -44,7 +44,7 @@ export class Scores {
   }
 
   /** As `Keyspace.showScored`. */
-  show({ first, end }: Ranks, { withScores, isReverse }: ScoredView, out: ReplySink): number {
+  showScored({ first, end }: Ranks, { withScores, isReverse }: ScoredView, out: ReplySink): number {
     const sizeMax = out.size + shownBytesMax
     let count = 0
     do {

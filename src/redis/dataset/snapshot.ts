@@ -125,9 +125,8 @@ export function* effectsOfKey(
   }
   const [values, key] = [find()[0]?.values, open()]
   if (values === undefined || key === undefined) return
-  const [expiresAt, large] = [key.expiry(), values.largeOf(key.cell)]
-  const small =
-    large === undefined ? (values.collectionOf(key.cell) as SmallCollection | undefined) : undefined
+  const [expiresAt, large] = [key.expiry(), values.largeOf(key)]
+  const small = large === undefined ? (values.collectionOf(key) as SmallCollection | undefined) : undefined
   if (large !== undefined) yield* values.whileLarge(large, effectsOfLarge(large, effect))
   else if (small !== undefined) {
     const items = small.walk()

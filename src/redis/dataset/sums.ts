@@ -1,5 +1,7 @@
 // The terms of the checksum. They are added up, so their order does not matter, and a change subtracts the old term.
+import type { MemoryView } from '../../base/util/index.ts'
 import { copyRange } from '../cells/index.ts'
+import type { TextSink } from '../pieces/index.ts'
 import type { Scalar } from './effects.ts'
 
 /** Of a longer string, only so many bytes count. */
@@ -14,7 +16,7 @@ interface Text {
 
 export function sumOfText(text: Text): number {
   const { length } = text
-  const stride = Math.ceil(length / sampleCount)
+  const stride = ((length + sampleCount - 1) / sampleCount) | 0
   let sum = length
   for (let at = length - 1; at >= 0; at -= stride) sum = Math.imul(sum ^ text.charCodeAt(at), 0x01000193)
   return sum
@@ -27,6 +29,15 @@ export function sumOfBytes(bytes: Uint8Array, first: number, end: number): numbe
   let sum = length
   for (let at = end - 1; at >= first; at -= stride) sum = Math.imul(sum ^ (bytes[at] as number), 0x01000193)
   return sum
+}
+
+/** Has the sum of the last text that it has got. */
+export class TextSummer implements TextSink {
+  sum = 0
+
+  bytes({ bytes }: MemoryView, first: number, size: number): void {
+    this.sum = sumOfBytes(bytes, first, first + size)
+  }
 }
 
 /** Copies bytes and returns their sum. Of a short text all bytes count, so one loop does both. */
@@ -51,8 +62,11 @@ export function copyAndSum(
 }
 
 export function sumOfScalar(scalar: Scalar): number {
-  if (typeof scalar === 'string') return sumOfText(scalar)
-  double.setFloat64(0, scalar)
+  return typeof scalar === 'string' ? sumOfText(scalar) : sumOfNumber(scalar)
+}
+
+export function sumOfNumber(number: number): number {
+  double.setFloat64(0, number)
   return mix(double.getInt32(0), double.getInt32(4))
 }
 

@@ -58,8 +58,8 @@ export class Usage {
 
   /** `number` is that of the logical database. A caller that knows the name of the key saves a copy. */
   describe(number: number, database: Database, cell: Cell, name?: string): Description {
-    const bytes = database.bytesOf(cell)
     const key = database.values.key.open(cell)
+    const bytes = database.bytesOf(key)
     const { idleMs, frequency, expiresAt } = this.traitsOf(key)
     const isCounted = this.lfu !== undefined
     return { database: number, key: name ?? key.key(), idleMs, frequency, isCounted, expiresAt, bytes }

@@ -70,53 +70,57 @@ export class Values {
     this.cells.free(cell)
   }
 
-  /** The memory of a key's cell and of its value. */
-  bytesOf(cell: Cell): number {
-    const key = this.key.open(cell)
-    const own = this.cells.costOf(cell)
-    if (key.isPaged) return own + pageBytes(key)
-    return key.form === forms.collection ? own + key.numbers.getFloat64(key.valueFirst + bytesAt, true) : own
+  /** The memory of a key's cell and of its value. This and the next methods take the open cell. */
+  bytesOf(key: KeyCell): number {
+    if (key.isPaged) return key.cost + pageBytes(key)
+    return key.form === forms.collection
+      ? key.cost + key.numbers.getFloat64(key.valueFirst + bytesAt, true)
+      : key.cost
   }
 
   /** The value's term of the checksum. A small collection has no fields with a TTL. */
-  sumOf(cell: Cell): number {
-    const key = this.key.open(cell)
-    return smallTypeOf(key.form) === undefined ? key.sum() : mix(key.sum(), 0)
+  sumOf(key: KeyCell): number {
+    return key.form < forms.firstSmall ? key.sum() : mix(key.sum(), 0)
   }
 
-  typeOf(cell: Cell): TypeName {
-    const { form } = this.key.open(cell)
-    if (form === forms.string || form === forms.versions) return 'string'
-    return smallTypeOf(form) ?? (this.largeOf(cell) as Collection).type
+  typeOf(key: KeyCell): TypeName {
+    const { form } = key
+    if (form < forms.collection) return 'string'
+    return smallTypeOf(form) ?? (this.largeOf(key) as Collection).type
   }
 
   /** Undefined for a string. The view of a small collection is valid until the next change. */
-  collectionOf(cell: Cell): Collection | SmallCollection | undefined {
-    const type = smallTypeOf(this.key.open(cell).form)
-    return type === undefined ? this.largeOf(cell) : new SmallCollection(type, this.key, cell)
+  collectionOf(key: KeyCell): Collection | SmallCollection | undefined {
+    const type = smallTypeOf(key.form)
+    return type === undefined ? this.largeOf(key) : new SmallCollection(type, key, key.cell)
   }
 
-  largeOf(cell: Cell): Collection | undefined {
-    const { form, numbers, valueFirst } = this.key.open(cell)
-    return form === forms.collection ? this.#collections[numbers.getInt32(valueFirst, true)] : undefined
+  largeOf(key: KeyCell): Collection | undefined {
+    return key.form === forms.collection
+      ? this.#collections[key.numbers.getInt32(key.valueFirst, true)]
+      : undefined
   }
 
   /** The key must have a collection. Undefined removes the item. Returns the old value. */
   putItem(cell: Cell, field: Scalar, value: Scalar | undefined): Scalar | undefined {
-    const items = this.collectionOf(cell) as Collection | SmallCollection
-    if (items instanceof SmallCollection && items.fits(field, value)) return items.put(field, value)
-    const large = items instanceof SmallCollection ? this.#grow(cell, items) : items
+    const key = this.key.open(cell)
+    let large = this.largeOf(key)
+    if (large === undefined) {
+      const small = this.collectionOf(key) as SmallCollection
+      if (small.fits(field, value)) return small.put(field, value)
+      large = this.#grow(cell, small)
+    }
     const before = large.put(field, value)
-    this.#settle(cell, large, value === undefined)
+    this.settle(cell, large, value === undefined)
     return before
   }
 
   /** The key must have a hash. Returns the old expiry. */
   putFieldExpiry(cell: Cell, field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
-    const hash = this.collectionOf(cell) as Collection | SmallCollection
+    const hash = this.collectionOf(this.key.open(cell)) as Collection | SmallCollection
     const large = hash instanceof SmallCollection ? this.#grow(cell, hash) : hash
     const before = large.putExpiry(field, expiresAt)
-    this.#settle(cell, large, expiresAt === undefined)
+    this.settle(cell, large, expiresAt === undefined)
     return before
   }
 
@@ -140,7 +144,8 @@ export class Values {
     return large
   }
 
-  #settle(cell: Cell, large: Collection, hasRemoved: boolean): void {
+  /** Call it after a change of the collection of a key. */
+  settle(cell: Cell, large: Collection, hasRemoved: boolean): void {
     if (hasRemoved && this.#isShrunk(large)) this.#shrink(cell, large)
     else this.#noteTotals(cell, large)
   }

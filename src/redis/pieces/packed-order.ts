@@ -42,7 +42,8 @@ export class PackedOrder<T> implements OrderView<T> {
   }
 
   find(one: T): T | undefined {
-    return this.#tree.find(this.#packing.weightOf(one), this.#packing.nameOf(one), this.#packing.read)
+    const item = this.#tree.find(this.#packing.weightOf(one), this.#packing.nameOf(one))
+    return item === undefined ? undefined : this.#packing.read(item)
   }
 
   add(one: T): void {
