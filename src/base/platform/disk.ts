@@ -155,13 +155,13 @@ class NodeDiskFile implements DiskFile {
   async write(position: number, parts: readonly Uint8Array[]): Promise<void> {
     const confirming = confirmOwnership(this.path)
     if (confirming !== undefined) await this.#until(confirming)
-    let rest = parts.filter((part) => part.length > 0)
+    let rest = parts
     let at = position
-    while (rest.length > 0) {
+    for (const end = parts.reduce((sum, { length }) => sum + length, position); at < end;) {
       const count = await this.#writeOnce(at, rest)
       if (count === 0) throw new QuorateError('disk-failed', `write ${this.path}: no byte was taken`)
       at += count
-      rest = dropBytes(rest, count)
+      if (at < end) rest = dropBytes(rest, count)
     }
     if (this.#syncAfterWrite) await this.sync()
   }

@@ -216,7 +216,7 @@ export class RedisMachine implements StateMachine<void> {
       if ('result' in record) this.#listener.result(record.result)
       else if ('notice' in record) this.#listener.notice(record.notice)
       else if (speculation === undefined) this.#dataset.apply(record.effects)
-      if (parts.length > 1 || !('result' in record)) yield
+      if (parts.length > 1 || 'notice' in record || (speculation === undefined && 'effects' in record)) yield
     }
     this.#isApplying = false
     this.#unitStart = undefined

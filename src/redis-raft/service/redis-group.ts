@@ -167,7 +167,7 @@ export class RedisGroup implements Routes {
   get replica(): Replica {
     this.#replica ??= new Replica({
       ...this.#options,
-      changed: (database, key) => this.#leading?.leadership.engine.blocking.changed(database, key),
+      changed: (database, key) => this.#leading?.leadership.engine.changed(database, key),
       usedAsFollower: (database, key) => this.reports.used(database, key),
     })
     return this.#replica

@@ -223,13 +223,14 @@ export class UnitWriter {
     const unit = this.#open
     this.#open = new CommitUnit()
     this.#inFlight = unit
-    const head = {
+    return partsOf(unit.records(), {
       term: this.#term,
       sequence: machine.sequence + 1,
       timeMs: nowMs(),
       checksum: this.#sealedChecksum,
-    }
-    return partsOf(unit.records(), { ...head, partBytesMax, spaceBytes: entryHeadBytes })
+      partBytesMax,
+      spaceBytes: entryHeadBytes,
+    })
   }
 
   /** Resolves when the part is applied, or with false at the end of the term. It may be in the log twice, and counts once. */

@@ -45,9 +45,13 @@ export class WriteTimes {
 
 /** Undefined if the call can use any key, as a script or FLUSHALL can. */
 function keysOf({ batches }: Pick<Call, 'batches'>): readonly string[] | undefined {
-  const requests = batches
-    .flatMap((batch) => batch.requests)
-    .filter(({ command }) => command.access !== 'read')
-  if (requests.some(({ command, keys }) => command.kind === 'script' || keys === undefined)) return undefined
-  return requests.flatMap(({ keys }) => keys ?? [])
+  const all: string[] = []
+  for (const { requests } of batches)
+    for (const request of requests) {
+      if (request.command.access === 'read') continue
+      const keys = request.command.kind === 'script' ? undefined : request.keys
+      if (keys === undefined) return undefined
+      for (const key of keys) all.push(key)
+    }
+  return all
 }

@@ -22,7 +22,7 @@ export class CommandStatistics {
   timed(durationMs: number): void {
     const bucket = Math.ceil(Math.log2(Math.max(1, durationMs * 1_000)) * bucketsPerDoubling)
     this.#lastMs = durationMs
-    this.#lastBucket = Math.min(bucket, bucketCount - 1)
+    this.#lastBucket = Math.min(bucket, bucketCount - 1) | 0
   }
 
   /** Counts a call. One that was not timed counts as long as the last one that was. */

@@ -8,7 +8,7 @@
  *
  * Files in reading order: `administration`, `admin-cluster`, `memory-limit`, `activity`, `pause`, `monitors`.
  */
-export type { NewDenial } from './activity.ts'
+export type { Activity, NewDenial } from './activity.ts'
 export { CatalogCluster, type Strings, settingsName, unfinishedSettingsName } from './admin-cluster.ts'
 export { Administration, type AdministrationOptions, makerOf } from './administration.ts'
 export {

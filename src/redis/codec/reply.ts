@@ -148,5 +148,5 @@ function writeDouble(number: number, version: 2 | 3): string {
 
 /** A line end within a status or an error would begin a new reply. */
 function oneLine(text: string): string {
-  return text.replace(/[\r\n]/g, ' ')
+  return text.includes('\r') || text.includes('\n') ? text.replace(/[\r\n]/g, ' ') : text
 }

@@ -43,7 +43,7 @@ export const bitCommands: Readonly<Record<string, Command>> = {
   GETBIT: {
     ...fastRead,
     arity: 3,
-    run: (keyspace, [key = '', arg = '']) => {
+    run: (keyspace, { 0: key = '', 1: arg = '' }) => {
       const offset = readOffset(keyspace, arg)
       return offset === undefined ? wrongOffset : bitAt(byteWith(keyspace, key, offset), offset % 8)
     },
@@ -51,11 +51,12 @@ export const bitCommands: Readonly<Record<string, Command>> = {
   SETBIT: {
     ...change,
     arity: 4,
+    flags: ['quick'],
     merge: 'inexact',
     events: setsBits(([, key = '', offset = '']) => ['GETBIT', key, offset]),
     run: setBit,
   },
-  BITCOUNT: { ...read, arity: -2, run: countBits },
+  BITCOUNT: { ...read, arity: -2, flags: ['quick'], run: countBits },
   BITPOS: { ...read, arity: -3, run: findBit },
   BITOP: {
     ...storing,
@@ -73,7 +74,7 @@ function* countBits(keyspace: Keyspace, [key = '', ...args]: readonly string[]):
   let count = 0
   for (const page of pagesOf(keyspace, key, range)) {
     count += countInPage(page)
-    yield
+    if (page.offset + page.end < range.end) yield
   }
   return count
 }
@@ -103,7 +104,7 @@ function bitCountOf(word: number): number {
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
 }
 
-function setBit(keyspace: Keyspace, [key = '', arg = '', bit = '']: readonly string[]): Reply {
+function setBit(keyspace: Keyspace, { 0: key = '', 1: arg = '', 2: bit = '' }: readonly string[]): Reply {
   const offset = readOffset(keyspace, arg)
   if (offset === undefined) return wrongOffset
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }

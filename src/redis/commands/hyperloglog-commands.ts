@@ -19,6 +19,8 @@ import {
   registerCount,
   runMax,
   runOf,
+  sparseRunAt,
+  sparseSizeMax,
   staleCountOf,
   type UsedRegisters,
   usedRegistersOf,
@@ -38,6 +40,7 @@ const indexBits = 14
 /** For more elements, it is cheaper to decode all registers. */
 const inPlaceCountMax = 256
 
+const hashedPerStep = 1_024
 const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
 
@@ -56,7 +59,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
     ...read,
     arity: -2,
     // It caches the count in the string, which only a leader can do.
-    flags: ['paused', 'unreplicated'],
+    flags: ['quick', 'paused', 'unreplicated'],
     keys: [1, -1, 1],
     run: count,
   },
@@ -90,7 +93,26 @@ function* count(keyspace: Keyspace, keys: readonly string[]): Steps<Reply> {
   return found
 }
 
-function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): Steps<Reply> {
+/** Most calls add one element that changes nothing. */
+function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+  const { 0: key = '', 1: element = '' } = args
+  const isKnown = args.length === 2 && element.length <= hashedPerStep && isCovered(keyspace, key, element)
+  return isKnown ? 0 : addEach(keyspace, key, args.slice(1))
+}
+
+/** True only if the register of the element has its run, or a longer one. */
+function isCovered(keyspace: Keyspace, key: string, element: string): boolean {
+  const { index, run } = registerOf(endHash(mixed(beginHash(element), element, 0, element.length), element))
+  const size = keyspace.stringSize(key)
+  if (size <= sparseSizeMax) return (sparseRunAt(keyspace.string(key) ?? '', index) ?? 0) >= run
+  const offset = groupOffsetOf(index)
+  return (
+    isDense(keyspace.stringRange(key, 0, headerSize), size) &&
+    raisedGroup(keyspace.stringRange(key, offset, offset + groupSize), index, run) === undefined
+  )
+}
+
+function* addEach(keyspace: Keyspace, key: string, elements: readonly string[]): Steps<Reply> {
   if (elements.length <= inPlaceCountMax) {
     // The always-writable database writes a whole string for each range.
     const hasRanges = keyspace.databases !== undefined
@@ -192,14 +214,28 @@ function lowestBitOf(word: number): number {
 
 /** MurmurHash64A. */
 function* hashOf(value: string): Steps<bigint> {
-  let hash = seed ^ times(BigInt(value.length))
-  const end = value.length - (value.length % 8)
-  for (let at = 0; at < end; at += 8) {
-    if (at % 1_024 === 1_016) yield
-    hash = times(hash ^ times(folded(times(numberAt(value, at)))))
+  let hash = beginHash(value)
+  for (let at = 0; at < value.length; at += hashedPerStep) {
+    if (at > 0) yield
+    hash = mixed(hash, value, at, Math.min(value.length, at + hashedPerStep))
   }
-  if (end < value.length) hash = times(hash ^ numberAt(value, end))
-  return folded(times(folded(hash)))
+  return endHash(hash, value)
+}
+
+function beginHash(value: string): bigint {
+  return seed ^ times(BigInt(value.length))
+}
+
+/** Mixes the whole words in [first, end) into the hash. */
+function mixed(before: bigint, value: string, first: number, end: number): bigint {
+  let hash = before
+  for (let at = first; at + 8 <= end; at += 8) hash = times(hash ^ times(folded(times(numberAt(value, at)))))
+  return hash
+}
+
+function endHash(hash: bigint, value: string): bigint {
+  const restSize = value.length % 8
+  return folded(times(folded(restSize === 0 ? hash : times(hash ^ numberAt(value, value.length - restSize)))))
 }
 
 function times(number: bigint): bigint {

@@ -25,7 +25,7 @@ export const countOffset = 8
 export const groupSize = 3
 const denseSize = (registerCount * 6) / 8
 /** Redis' default of `hll-sparse-max-bytes`. */
-const sparseSizeMax = 3_000
+export const sparseSizeMax = 3_000
 const sparseRunMax = 32
 /** A byte of the sparse encoding has at most four registers that are not zero. */
 const sparseCountMax = 4 * sparseSizeMax
@@ -90,6 +90,19 @@ function readSparse(value: string, raise: (index: number, run: number) => void):
     else for (let i = 0; i <= (code & 3); i++) raise(index++, ((code >> 2) & 31) + 1)
   }
   return at === value.length && index === registerCount
+}
+
+/** Returns the run of a register in a sparse string. It reads only as far as that register. Undefined for any other string. */
+export function sparseRunAt(value: string, index: number): number | undefined {
+  if (!value.startsWith(sparseMark)) return undefined
+  for (let at = headerSize, end = 0; at < value.length;) {
+    const code = value.charCodeAt(at++)
+    if (code < 0x40) end += code + 1
+    else if (code >= 0x80) end += (code & 3) + 1
+    else if (at < value.length) end += (((code & 0x3f) << 8) | value.charCodeAt(at++)) + 1
+    if (end > index) return code < 0x80 ? 0 : ((code >> 2) & 31) + 1
+  }
+  return undefined
 }
 
 /** Returns the count in a header of Redis, unless it is stale. */

@@ -33,7 +33,7 @@ const countKeys: Command = {
 }
 
 export const keyCommands: Readonly<Record<string, Command>> = {
-  DEL: { ...removeKeys, flags: ['splittable'] },
+  DEL: { ...removeKeys, flags: ['quick', 'splittable'] },
   UNLINK: { ...removeKeys, flags: ['fast', 'splittable'] },
   EXISTS: { ...countKeys, flags: ['fast', 'splittable', 'onHints'], lockStep: 'exists' },
   TOUCH: {
@@ -48,7 +48,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     keyFlags: ['RO'],
     // The server itself asks for types, to serve blocked clients.
     isUncounted: true,
-    run: (keyspace, [key = '']) => {
+    run: (keyspace, { 0: key = '' }) => {
       const type = keyspace.peekType(key)
       return { status: type === undefined ? 'none' : typeNames[type] }
     },
@@ -70,7 +70,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     flags: ['fast'],
     merge: 'merged',
     events: adds('g', 'persist', hasResult),
-    run: (keyspace, [key = '']) => {
+    run: (keyspace, { 0: key = '' }) => {
       if (!Number.isFinite(keyspace.expiryOf(key) ?? Number.POSITIVE_INFINITY)) return 0
       keyspace.setExpiry(key, Number.POSITIVE_INFINITY)
       return 1
@@ -131,7 +131,7 @@ function* removeEach(keyspace: Keyspace, keys: readonly string[]): Steps<number>
   return removedCount
 }
 
-function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps<Reply> {
+function* findKeys(keyspace: Keyspace, { 0: pattern = '' }: readonly string[]): Steps<Reply> {
   const glob = Glob.parse(pattern)
   if ('error' in glob) return glob
   const found = new ReplyList()
@@ -195,7 +195,7 @@ function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
   return {
     ...fastRead,
     arity: 2,
-    run: (keyspace, [key = '']) => {
+    run: (keyspace, { 0: key = '' }) => {
       const expiry = keyspace.expiryOf(key)
       if (expiry === undefined) return -2
       if (!Number.isFinite(expiry)) return -1

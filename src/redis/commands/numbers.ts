@@ -10,7 +10,7 @@ export function parseIndex(text: string): number | undefined {
 export function parseFloatArgument(text: string): number | undefined {
   const whole = parseDigits(text)
   if (whole !== undefined) return whole
-  if (/^[+-]?inf(inity)?$/i.test(text)) {
+  if (text === '+inf' || text === '-inf' || /^[+-]?inf(inity)?$/i.test(text)) {
     return text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
   }
   // The pattern is unambiguous. Otherwise a long string of digits would cause catastrophic backtracking.

@@ -1,5 +1,5 @@
-import { filterInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
-import { formatDouble, type Reply } from '../codec/index.ts'
+import { endsStep, filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { formatDouble, type Reply, type ReplySink } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { type Command, errors, type Refusal, typeNames } from './command.ts'
 import { Glob } from './glob.ts'
@@ -8,9 +8,13 @@ import type { FieldsName, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { itemsOf } from './pages.ts'
 import { listOf, pairsOf, ReplyList } from './reply-list.ts'
+import { endWithin } from './shown-items.ts'
+import { inCapitals } from './words.ts'
 
 /** A collection up to this size is returned in one reply, as in Redis. */
 const smallCountMax = 128
+
+const likelyOptions = ['COUNT', 'MATCH']
 
 export const scanCommands: Readonly<Record<string, Command>> = {
   SCAN: {
@@ -39,13 +43,19 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
     (type === undefined || typeNames[keyspace.peekType(key) ?? 'string'] === type)
   const found = new ReplyList()
   let slot = Number(cursor)
+  let work = 0
   for (let seen = 0; slot < slotCount && seen < options.count && !found.isFull; slot++) {
     slot = keyspace.nextSlot(slot)
     if (slot === slotCount) break
     for (const keys of keyspace.keysOf(slot)) {
       seen += keys.length
-      if (yield* someInSteps(keys, (key) => isWanted(key) && found.add(key))) break
-      yield
+      for (let at = 0; at < keys.length && !found.isFull; at++) {
+        const key = keys[at] as string
+        if (isWanted(key)) found.add(key)
+        if (endsStep(++work, key)) yield
+      }
+      if (found.isFull) break
+      if (endsStep(++work, undefined)) yield
     }
   }
   return found.isFull ? found.reply : [slot >= slotCount ? '0' : `${slot}`, found.reply]
@@ -61,12 +71,19 @@ function scanWith(
     keys: [1, 1, 1],
     type: part,
     arity: -3,
-    *run(keyspace, [key = '', cursor = '', ...args]) {
+    flags: ['quick'],
+    *run(keyspace, [key = '', cursor = '', ...args], out) {
       if (!isCursor(cursor)) return invalidCursor
       if (keyspace.typeOf(key) === undefined) return ['0', []]
       const options = readOptions(args, part)
       if ('error' in options) return options
       if (options.type !== undefined) return errors.syntax
+      if (
+        part === 'hash' &&
+        options.glob === undefined &&
+        isWhole(keyspace, key, part, Number(cursor), options.count)
+      )
+        return yield* showHash(keyspace, key, options.isOnlyNames, out)
       const { fields, next } = yield* fieldsFrom(keyspace, key, part, Number(cursor), options.count)
       const wanted = yield* filterInSteps(fields, (field) => options.glob?.matches(field) !== false)
       const found = yield* detailOf === undefined || options.isOnlyNames
@@ -77,6 +94,20 @@ function scanWith(
   }
 }
 
+/** Whether one reply has all fields. */
+function isWhole(keyspace: Keyspace, key: string, part: FieldsName, cursor: number, count: number): boolean {
+  return cursor === 0 && keyspace.count(key, part) <= Math.max(count, smallCountMax)
+}
+
+function* showHash(keyspace: Keyspace, key: string, isOnlyNames: boolean, out: ReplySink): Steps<Reply> {
+  out.begin('list', 2)
+  out.text('0')
+  out.begin('list', (isOnlyNames ? 1 : 2) * keyspace.count(key, 'hash'))
+  const steps = keyspace.showFields(key, isOnlyNames ? 'names' : 'both', out)
+  if (steps !== undefined) yield* steps
+  return endWithin(out)
+}
+
 /** The cursor is the next hash. A field's hash never changes, so a full scan finds each field that existed throughout. */
 export function* fieldsFrom(
   keyspace: Keyspace,
@@ -85,7 +116,7 @@ export function* fieldsFrom(
   cursor: number,
   count: number,
 ): Steps<{ readonly fields: readonly string[]; readonly next: string }> {
-  if (cursor === 0 && keyspace.count(key, part) <= Math.max(count, smallCountMax)) {
+  if (isWhole(keyspace, key, part, cursor, count)) {
     const fields = yield* mapInSteps(keyspace.fields(key, part), String)
     return { fields: part === 'set' ? inIntegerOrder(fields) : fields, next: '0' }
   }
@@ -101,7 +132,7 @@ export function* fieldsFrom(
 }
 
 function isCursor(text: string): boolean {
-  return /^[0-9]{1,20}$/.test(text)
+  return text === '0' || /^[0-9]{1,20}$/.test(text)
 }
 
 const invalidCursor: Reply = { error: 'ERR invalid cursor' }
@@ -118,7 +149,7 @@ function readOptions(options: readonly string[], part?: FieldsName): ScanOptions
   let [count, pattern, type]: [number, string | undefined, string | undefined] = [10, undefined, undefined]
   let isOnlyNames = false
   for (let i = 0; i < options.length; i++) {
-    const name = options[i]?.toUpperCase()
+    const name = inCapitals(options[i] as string, likelyOptions)
     if (name === 'NOVALUES' || name === 'NOSCORES') {
       const [ownPart, command] = name === 'NOVALUES' ? ['hash', 'HSCAN'] : ['sortedSet', 'ZSCAN']
       if (part !== ownPart) return { error: `ERR ${name} option can only be used in ${command}` }

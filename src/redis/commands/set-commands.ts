@@ -1,5 +1,6 @@
 import {
   eachInSteps,
+  endsStep,
   filterInSteps,
   mapInSteps,
   type Steps,
@@ -63,14 +64,14 @@ export const setCommands: Readonly<Record<string, Command>> = {
     ...fastRead,
     arity: 2,
     keyFlags: ['RO'],
-    run: (keyspace, [key = '']) => keyspace.count(key, 'set'),
+    run: (keyspace, { 0: key = '' }) => keyspace.count(key, 'set'),
   },
   SISMEMBER: {
     ...read,
     arity: 3,
     flags: ['fast'],
     keyFlags: ['RO'],
-    run: (keyspace, [key = '', member = '']) => Number(keyspace.has(key, 'set', member)),
+    run: (keyspace, { 0: key = '', 1: member = '' }) => Number(keyspace.has(key, 'set', member)),
   },
   SMISMEMBER: {
     ...fastRead,
@@ -90,6 +91,7 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SRANDMEMBER: {
     ...read,
     arity: -2,
+    flags: ['quick'],
     run: (keyspace, [key = '', ...rest]) => pickRandom(keyspace, key, 'set', rest),
   },
   SUNION: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(union(keyspace, keys)) },
@@ -106,7 +108,7 @@ function* showSorted(keyspace: Keyspace, key: string): Steps<Reply> {
   return 'error' in set ? set : { set: inIntegerOrder(set) }
 }
 
-function move(keyspace: Keyspace, [from = '', to = '', member = '']: readonly string[]): Reply {
+function move(keyspace: Keyspace, { 0: from = '', 1: to = '', 2: member = '' }: readonly string[]): Reply {
   if (keyspace.typeOf(from) === undefined) return 0
   if ([from, to].some((key) => (keyspace.typeOf(key) ?? 'set') !== 'set')) return errors.wrongType
   if (!keyspace.has(from, 'set', member)) return 0
@@ -166,12 +168,17 @@ function* union(keyspace: Keyspace, keys: readonly string[]): Steps<readonly str
 
 /** The remaining members are never more than the next set has, so the work is at most the size of all sets. */
 function* intersection(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
-  const sets = yield* mapInSteps(yield* distinct(keys), (key) => ({ key, count: keyspace.count(key, 'set') }))
-  const smallest = sets.reduce((one, other) => (other.count < one.count ? other : one)).key
+  const others = keys.length === 2 && keys[0] !== keys[1] ? keys : [...(yield* distinct(keys))]
+  let [smallest, countMin] = ['', Number.POSITIVE_INFINITY]
+  for (const [at, key] of others.entries()) {
+    const count = keyspace.count(key, 'set')
+    if (count < countMin) [smallest, countMin] = [key, count]
+    if (endsStep(at + 1, key)) yield
+  }
   let left = yield* membersOf(keyspace, smallest)
-  for (const { key } of sets) {
+  for (const [at, key] of others.entries()) {
     if (key !== smallest) left = yield* filterInSteps(left, (member) => keyspace.has(key, 'set', member))
-    yield
+    if (at + 1 < others.length && others.length > 2) yield
   }
   return left
 }

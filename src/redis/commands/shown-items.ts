@@ -2,7 +2,14 @@
 import { afterSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply, ReplySink } from '../codec/index.ts'
 import type { ScoreOrder } from '../structures/index.ts'
-import type { FieldParts, Keyspace, ListView, Ranks, ScoredView } from './keyspace.ts'
+import {
+  type FieldParts,
+  type Keyspace,
+  type ListView,
+  type Ranks,
+  type ScoredView,
+  shownBytesMax,
+} from './keyspace.ts'
 import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
 /** So many strings are made in one step. */
@@ -35,6 +42,24 @@ function* showRest(
 ): Steps<Reply> {
   for (let at = first; at < count && !isTooLarge(out); at += show(at)) yield
   return endWithin(out)
+}
+
+/** The list with one item for each argument from `first` on, which `show` writes. */
+export function showEach(
+  args: readonly string[],
+  first: number,
+  out: ReplySink,
+  show: (arg: string) => unknown,
+): Reply | Steps<Reply> {
+  const count = args.length - first
+  out.begin('list', count)
+  return showAll(out, count, (shownCount) => {
+    const end = Math.min(count, shownCount + pageSize)
+    const sizeMax = out.size + shownBytesMax
+    let at = shownCount
+    while (at < end && out.size < sizeMax) show(args[first + at++] as string)
+    return at - shownCount
+  })
 }
 
 /** The reply with the fields of a hash or the members of a set. */

@@ -38,7 +38,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     merge: 'inexact',
     isBlind: true,
     events: setsScores(2, 'zincr'),
-    run: (keyspace, [key = '', amount = '', member = '']) => {
+    run: (keyspace, { 0: key = '', 1: amount = '', 2: member = '' }) => {
       const number = parseFloatArgument(amount)
       if (number === undefined) return errors.notFloat
       const score = keyspace.addToScore(key, member, number)
@@ -58,13 +58,13 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     ...fastRead,
     arity: 2,
     keyFlags: ['RO'],
-    run: (keyspace, [key = '']) => keyspace.count(key, 'sortedSet'),
+    run: (keyspace, { 0: key = '' }) => keyspace.count(key, 'sortedSet'),
   },
   ZSCORE: {
     ...read,
     arity: 3,
     flags: ['fast'],
-    run: (keyspace, [key = '', member = '']) => scoreReply(keyspace, key, member),
+    run: (keyspace, { 0: key = '', 1: member = '' }) => scoreReply(keyspace, key, member),
   },
   ZMSCORE: {
     ...fastRead,
@@ -121,7 +121,7 @@ function scoreReply(keyspace: Keyspace, key: string, member: string): Reply {
 
 function rank(keyspace: Keyspace, args: readonly string[], isReverse: boolean): Reply {
   if (args.length > 3) return wrongCount(isReverse ? 'zrevrank' : 'zrank')
-  const [key = '', member = '', option] = args
+  const { 0: key = '', 1: member = '', 2: option } = args
   const withScore = option !== undefined
   if (withScore && !/^withscore$/i.test(option)) return errors.syntax
   const score = keyspace.score(key, member)

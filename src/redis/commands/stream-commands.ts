@@ -29,23 +29,26 @@ export const streamCommands: Readonly<Record<string, Command>> = {
     ...fastRead,
     arity: 2,
     keyFlags: ['RO'],
-    run: (keyspace, [key = '']) => keyspace.entries(key).count,
+    run: (keyspace, { 0: key = '' }) => keyspace.entries(key).count,
   },
   XRANGE: {
     ...read,
     arity: -4,
+    flags: ['quick'],
     run: (keyspace, [key = '', first = '', last = '', ...options], out) =>
       range(keyspace, key, { first, last, options, isReverse: false }, out),
   },
   XREVRANGE: {
     ...read,
     arity: -4,
+    flags: ['quick'],
     run: (keyspace, [key = '', last = '', first = '', ...options], out) =>
       range(keyspace, key, { first, last, options, isReverse: true }, out),
   },
   XTRIM: {
     ...removal,
     arity: -4,
+    flags: ['quick'],
     merge: 'none',
     events: adds('t', 'xtrim', hasResult),
     run: (keyspace, args) => {

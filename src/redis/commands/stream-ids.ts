@@ -35,7 +35,8 @@ export function partsOf(id: string): Parts {
 
 /** The form that clients use. */
 export function showId(id: string): string {
-  return partsOf(id).join('-')
+  const end = id.charCodeAt(0) - 95
+  return `${id.slice(1, end)}-${id.slice(end + 1)}`
 }
 
 /** `missing`: the second number of an id that has only the first. Undefined if the string is no id. */
@@ -60,9 +61,11 @@ export function readNumber(text = 'x'): string | undefined {
 
 /** The next id, or undefined after the last one. */
 export function nextId(id: string): string | undefined {
+  const end = id.charCodeAt(0) - 95
+  const small = parseDigits(id, end + 1)
+  if (small !== undefined) return [id.slice(0, end), orderable(`${small + 1}`)].join('')
   const [ms, number] = partsOf(id)
-  const small = parseDigits(number)
-  if (number !== largest) return idOf([ms, `${small === undefined ? BigInt(number) + 1n : small + 1}`])
+  if (number !== largest) return idOf([ms, `${BigInt(number) + 1n}`])
   return ms === largest ? undefined : idOf([`${BigInt(ms) + 1n}`, '0'])
 }
 

@@ -9,6 +9,7 @@ import { firstId, lastId, showId } from './stream-ids.ts'
 
 /** So many entries are shown in one step. */
 const shownPageSize = 16
+const noStrings: readonly string[] = []
 
 /** A stream's metadata. */
 export interface StreamState {
@@ -59,7 +60,8 @@ function firstNumber(packed: string): number {
 
 /** Each entry also stores the stream's added count. So XADD is a single update, and the last entry carries the state. */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
-  const saved = unpack(keyspace.streamValue(key, ''))
+  const packed = keyspace.streamValue(key, '')
+  const saved = packed === undefined ? noStrings : unpack(packed)
   const savedId = saved[0] ?? firstId
   const deletedId = saved[2] ?? firstId
   const entries = keyspace.entries(key)

@@ -23,6 +23,9 @@ export class Usage {
   /** The clock is at 0 while a node restores its data. Such keys count as used when it first shows a time. */
   #firstTick = 0
   #tickAtStart = 0
+  /** The last time that was converted, and its tick. */
+  #lastMs: number = Number.NaN
+  #lastTick = 0
 
   constructor(clock: { readonly nowMs: number }, random: () => number) {
     this.#clock = clock
@@ -33,6 +36,7 @@ export class Usage {
   continueFrom(other: Usage): void {
     this.#tickAtStart = other.#tick()
     this.#firstTick = other.#firstTick
+    this.#lastMs = Number.NaN
   }
 
   /** For a new key. */
@@ -84,9 +88,16 @@ export class Usage {
   }
 
   #tick(): number {
-    const tick = Math.floor(this.#clock.nowMs / tickMs)
+    const { nowMs } = this.#clock
+    return nowMs === this.#lastMs ? this.#lastTick : this.#tickAt(nowMs)
+  }
+
+  #tickAt(nowMs: number): number {
+    const tick = Math.floor(nowMs / tickMs)
     if (tick === 0) return this.#tickAtStart
     this.#firstTick ||= tick
-    return (tick - this.#firstTick) | 0
+    this.#lastMs = nowMs
+    this.#lastTick = (tick - this.#firstTick) | 0
+    return this.#lastTick
   }
 }

@@ -22,6 +22,11 @@ export class CallStack {
     this.coroutine = coroutine
   }
 
+  /** It is as good as a new one for the next script. */
+  get isUnused(): boolean {
+    return this.count === 0 && this.depth === 0 && this.coroutine === undefined
+  }
+
   get isHalfFull(): boolean {
     return 2 * this.depth >= this.depthMax
   }

@@ -71,7 +71,7 @@ export class Machine {
 
   /** Resets the machine after a script's result or error has been read. Returns the result of `Meter.reset`. */
   reset(): number {
-    this.stack = new CallStack()
+    if (!this.stack.isUnused) this.stack = new CallStack()
     this.#addresses = undefined
     this.isResumable = false
     this.#longKeyBytes = 0

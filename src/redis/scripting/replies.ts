@@ -1,5 +1,5 @@
 import { assert } from '../../base/util/index.ts'
-import { formatDouble, type Reply } from '../codec/index.ts'
+import { formatDouble, ok, type Reply } from '../codec/index.ts'
 import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
 import { aborted } from './script-limit.ts'
 
@@ -23,6 +23,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
   if (typeof reply === 'bigint') return Number(reply)
   const missing = version === 2 ? false : undefined
   if (reply === null) return missing
+  if (reply === ok) return tableWith('ok', 'OK')
   if (isList(reply)) return listFrom(machine, reply, version)
   if ('status' in reply) return tableWith('ok', reply.status)
   if ('error' in reply) return tableWith('err', reply.error)

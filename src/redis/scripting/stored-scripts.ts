@@ -10,7 +10,10 @@ const countMax = 10_000
 const bytesMax = 32 * 1024 * 1024
 
 export function isStored(system: SystemKeys, sha: string): boolean {
-  return system('HEXISTS', keys.sources, sha) === 1
+  if (system.storedHashes?.has(sha) === true) return true
+  const isFound = system('HEXISTS', keys.sources, sha) === 1
+  if (isFound) system.storedHashes?.add(sha)
+  return isFound
 }
 
 export function storedSource(system: SystemKeys, sha: string): string | undefined {
@@ -25,14 +28,20 @@ export function sourceRequest(sha: string): readonly string[] {
 /** `lastUseOf` orders the scripts for eviction. It is the leader's own knowledge, so that using a script writes nothing. */
 export function storeScript(
   system: SystemKeys,
+  script: Pick<Script, 'sha' | 'source'>,
+  by: 'EVAL' | 'LOAD',
+  lastUseOf: (sha: string) => number,
+): void {
+  if (!isStored(system, script.sha)) addScript(system, script, by, lastUseOf)
+  else if (by === 'LOAD') system('SREM', keys.evaluated, script.sha)
+}
+
+function addScript(
+  system: SystemKeys,
   { sha, source }: Pick<Script, 'sha' | 'source'>,
   by: 'EVAL' | 'LOAD',
   lastUseOf: (sha: string) => number,
 ): void {
-  if (isStored(system, sha)) {
-    if (by === 'LOAD') system('SREM', keys.evaluated, sha)
-    return
-  }
   const evaluated = (): readonly string[] => stringsIn(system('SMEMBERS', keys.evaluated))
   const evict = (candidates: readonly string[], isFull: () => boolean): void => {
     const uses = candidates.map((one) => ({ one, use: lastUseOf(one) }))

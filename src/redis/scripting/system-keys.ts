@@ -1,7 +1,11 @@
 import type { Reply } from '../codec/index.ts'
 
 /** Runs a command on the system database, which all replicas of the consistent databases share. */
-export type SystemKeys = (...args: string[]) => Reply
+export interface SystemKeys {
+  (...args: string[]): Reply
+  /** The scripts that were found there since its last change. To look one up costs as much as a short script. */
+  readonly storedHashes?: Set<string>
+}
 
 export function stringIn(reply: Reply): string | undefined {
   return typeof reply === 'string' ? reply : undefined

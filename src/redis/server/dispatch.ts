@@ -1,5 +1,5 @@
 // Runs a batch on the engine of its call, in either replication mode.
-import { afterSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import { afterFirstStep, afterSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import { isLong, type Reply, type ReplyWriter, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
 import {
@@ -27,7 +27,6 @@ import {
 import {
   type Batch,
   holdsTooMuch,
-  inList,
   isReady,
   type Replies,
   type Request,
@@ -89,13 +88,13 @@ function dispatch(call: Call, request: Request, context: Context): Work {
     case 'script':
       return runsInAttempts(call)
         ? evaluateInAttempts(call, request)
-        : afterSteps<Reply, Replies>(evaluate(call, request), (reply) => [reply])
+        : afterSteps<Reply, Replies>(evaluate(call, request), inOwnList)
     case 'blocking':
       return runBlockingCommand(call, request, context)
     case 'wait':
       return waitForReplicas(call, request, context)
     case 'publish':
-      return inList(publish(call.engine, request))
+      return afterSteps<Reply, Replies>(afterFirstStep(publish(call.engine, request)), inOwnList)
     case 'pubsub':
       return runSubcommand(pubsubSubcommands, call.client, request, call.engine)
     default:
@@ -103,6 +102,10 @@ function dispatch(call: Call, request: Request, context: Context): Work {
         ? [selectWithin(call, request.args[1] ?? '')]
         : runSessionCommand(call.client, request, call.engine)
   }
+}
+
+function inOwnList(reply: Reply): Replies {
+  return [reply]
 }
 
 function runsOnKeyspace(request: Request, context: Context): boolean {

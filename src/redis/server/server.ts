@@ -14,6 +14,7 @@ import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../admin-state/index.ts'
 import { type Reply, ReplyWriter, writeReply } from '../codec/index.ts'
 import { isTooMuchWritten, redisVersions } from '../commands/index.ts'
+import { systemDatabase } from '../dataset/index.ts'
 import { type MemoryUse, Scripts } from '../scripting/index.ts'
 import { Login, type RedisAccess } from './access/index.ts'
 import {
@@ -32,7 +33,7 @@ import {
 import { ClientConnection } from './connection.ts'
 import { emptyBackend } from './empty-backend.ts'
 import { Executor, type StoreFactory } from './executor.ts'
-import { endMovedSubscriptions, respondToNode, restoreScriptOrigin } from './handlers/index.ts'
+import { endMovedSubscriptions, respondToNode, restoreScriptOrigin, systemKeysOn } from './handlers/index.ts'
 import { DelayedWakeUp } from './lease-checks.ts'
 import {
   type Backend,
@@ -345,7 +346,7 @@ export class RedisServer {
     return Login.forwarded(isInternal ? undefined : this.#options.access, user)
   }
 
-  /** The caller reports changed keys to the `blocking` of the engine. */
+  /** The caller reports changed keys to the engine. */
   engineOn(
     backend: Omit<ConsistentBackend, 'announce'> &
       Partial<ConsistentBackend & Pick<Engine, 'writtenBytes' | 'slotKeys'>>,
@@ -369,7 +370,23 @@ export class RedisServer {
       return databases[number]
     }
     const blocking = new Blocking(this.#options.time, databaseOf, this.#waits)
-    return { databaseOf, watch, peers, announce, slotKeys, writtenBytes, publisher, blocking }
+    const system = announce && systemKeysOn(databaseOf(systemDatabase))
+    const changed = (database: number, key: string | undefined): void => {
+      if (database === systemDatabase) system?.storedHashes.clear()
+      else blocking.changed(database, key)
+    }
+    return {
+      databaseOf,
+      watch,
+      peers,
+      changed,
+      system,
+      announce,
+      slotKeys,
+      writtenBytes,
+      publisher,
+      blocking,
+    }
   }
 
   /** It has an id of its own, because the leader keeps watches by id. */

@@ -14,7 +14,7 @@ export function parseInteger(value: string): bigint | undefined {
 
 /** The same for up to 15 digits, without the cost of a `bigint`. */
 export function parseSmallInteger(value: string): number | undefined {
-  const first = value.startsWith('-') ? 1 : 0
+  const first = value.length > 0 && value.charCodeAt(0) === 0x2d ? 1 : 0
   if (value.length > 1 && value.charCodeAt(first) === 0x30) return undefined
   const number = parseDigits(value, first)
   return number !== undefined && first === 1 ? -number : number

@@ -306,7 +306,8 @@ export class Journal implements WriteAheadLog {
 
   #enqueue(operation: Omit<Operation, 'resolve' | 'reject'>): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ ...operation, resolve, reject })
+      const { group, hardState, truncateAfter, entries, baseChange, bytes } = operation
+      this.#queue.push({ group, hardState, truncateAfter, entries, baseChange, bytes, resolve, reject })
       this.gauges.queuedBytes += operation.bytes
       this.#running ??= this.#run()
     })
@@ -344,7 +345,7 @@ export class Journal implements WriteAheadLog {
     if (first.bytes > freeBytes || isRolled || isDamaged) await this.#roll(first.bytes)
     const count = this.#countForBatch()
     for (const operation of this.#queue.splice(0, count)) batch.push(operation)
-    await this.#saveTermsAndVotes(batch)
+    if (batch.some(mayChangeTermOrVote)) await this.#saveTermsAndVotes(batch)
     // A truncation is always the first operation of its batch. So the last entry that it keeps is durable and can be read.
     const kept =
       first.truncateAfter === undefined
@@ -353,7 +354,8 @@ export class Journal implements WriteAheadLog {
     const start = this.#segmentedLog.newest.end
     await this.#append(batch, kept)
     this.#apply(batch, kept, start)
-    await this.#saveAfterAppend(batch)
+    const unsaved = this.#dueAfterAppend(batch)
+    if (unsaved.length > 0) await this.#saveAfterAppend(unsaved)
     if (batch.some(({ baseChange }) => baseChange !== undefined)) this.#removeUnneeded()
   }
 
@@ -449,26 +451,30 @@ export class Journal implements WriteAheadLog {
   }
 
   /**
-   * Saves the hard state of a group again on request, and in two cases:
+   * Returns the groups whose hard state must be saved again: on request, and in two cases:
    * - after a reset. It can move the end of the log by any distance, so recovery could not estimate `endBeforeCut` if the
    *   record of the reset were lost. With the new synced-through position recovery reports such a loss as corruption.
    * - when the commit index has reached `endBeforeCut`, which is then no longer needed.
    */
-  async #saveAfterAppend(batch: readonly Operation[]): Promise<void> {
-    const groups = new Set<QueuedGroup>()
+  #dueAfterAppend(batch: readonly Operation[]): readonly QueuedGroup[] {
+    const groups: QueuedGroup[] = []
     for (const { group, baseChange } of batch) {
       const { log } = group
       const reached = Math.min(log.end.index, Math.max(log.hardState.commit, log.base.index))
       if (log.endBeforeCut !== undefined && reached >= log.endBeforeCut) {
         log.endBeforeCut = undefined
-        groups.add(group)
+        groups.push(group)
       }
-      if (baseChange?.kind === recordKind.reset || this.#maybe?.('log-mark')) groups.add(group)
-      if (group.isSaveDue) groups.add(group)
+      if (baseChange?.kind === recordKind.reset || this.#maybe?.('log-mark')) groups.push(group)
+      if (group.isSaveDue) groups.push(group)
       group.isSaveDue = false
     }
+    return groups
+  }
+
+  async #saveAfterAppend(groups: readonly QueuedGroup[]): Promise<void> {
     try {
-      await this.#save([...groups])
+      await this.#save([...new Set(groups)])
     } catch (error) {
       // The records are durable, so the operations cannot be rejected any more.
       throw new QuorateError('disk-failed', 'a hard state could not be saved after its records', {
@@ -562,4 +568,15 @@ export class Journal implements WriteAheadLog {
       await this.#hardStates.close()
     }
   }
+}
+
+/** False for the usual write, which has at most a new commit index. */
+function mayChangeTermOrVote({ group: { log }, hardState, baseChange }: Operation): boolean {
+  if (baseChange?.kind === recordKind.reset) return true
+  if (hardState === undefined) return false
+  return (
+    log.tombstone?.isDropping === true ||
+    hardState.term !== log.hardState.term ||
+    hardState.vote !== log.hardState.vote
+  )
 }

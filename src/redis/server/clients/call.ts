@@ -1,8 +1,13 @@
 import type { Steps, StringSet } from '../../../base/util/index.ts'
+import type { Activity } from '../../admin-state/index.ts'
 import type { Reply, ReplySink, ReplyWriter } from '../../codec/index.ts'
+import { systemDatabase } from '../../dataset/index.ts'
 import type { Database, Request } from '../requests/index.ts'
 import type { Waiter } from './blocking.ts'
 import type { Client, Engine } from './client.ts'
+
+/** A slow log with a lower threshold wants every command. */
+export const sampledSlowMsMin = 1
 
 /**
  * The context in which batches of a client run on an engine. It is also their database. A SELECT within a transaction or script
@@ -16,6 +21,9 @@ export class Call implements Database {
   /** Undefined if someone in this process reads the replies. */
   readonly out: ReplyWriter | undefined
   databaseNumber: number
+  /** Undefined if each command must be looked at, as for MONITOR. Otherwise only some quick ones are timed. */
+  readonly sampledIn: Activity | undefined
+  readonly tracksLatency: boolean
   /** Gets the keys that are read, while a script of a client that tracks keys runs. */
   readKeys: StringSet | undefined
   #database: Database
@@ -27,6 +35,11 @@ export class Call implements Database {
     this.out = out
     this.databaseNumber = databaseNumber
     this.#database = engine.databaseOf(databaseNumber)
+    const { monitors, settings, activity } = client.server.admin
+    const { slowMs, tracksLatency } = settings.current
+    const isSampled = !monitors.isOn && slowMs >= sampledSlowMsMin && databaseNumber !== systemDatabase
+    this.sampledIn = isSampled ? activity : undefined
+    this.tracksLatency = tracksLatency
   }
 
   select(databaseNumber: number): void {
@@ -36,10 +49,14 @@ export class Call implements Database {
   }
 
   start(request: Request, out?: ReplySink): Reply | Steps<Reply> {
-    if (this.client.status.isNoTouch) request.isNoTouch = request.command.name !== 'TOUCH'
-    if (this.readKeys !== undefined && request.command.access === 'read')
-      for (const key of request.keys ?? []) this.readKeys.add(key)
+    if (this.readKeys !== undefined || this.client.status.isNoTouch) this.#note(request)
     return this.#database.start(request, out)
+  }
+
+  #note(request: Request): void {
+    const { command } = request
+    request.isNoTouch = this.client.status.isNoTouch && command.name !== 'TOUCH'
+    if (command.access === 'read') for (const key of request.keys ?? []) this.readKeys?.add(key)
   }
 
   atOnce<Work>(run: () => Work): Work {

@@ -5,7 +5,7 @@ import type { Reply, ReplyWriter } from '../../codec/index.ts'
 import { mayGrow, type Watch } from '../../commands/index.ts'
 import type { FrozenDataset } from '../../dataset/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
-import type { Scripts } from '../../scripting/index.ts'
+import type { Scripts, SystemKeys } from '../../scripting/index.ts'
 import type { SentinelView } from '../../sentinel/index.ts'
 import type { Endpoint } from '../../slots/index.ts'
 import type { Login } from '../access/index.ts'
@@ -68,7 +68,10 @@ export interface Engine {
   databaseOf(number: number): Database
   watch(): Watch
   readonly peers: Peers
-  /** Only a leader of consistent databases has these two. */
+  /** Hears of each change of a key. Without a key, the whole database has changed. */
+  changed(database: number, key: string | undefined): void
+  /** Only a leader of consistent databases has these three. */
+  readonly system: SystemKeys | undefined
   readonly announce: ConsistentBackend['announce'] | undefined
   readonly slotKeys: SlotKeys | undefined
   /** What waits for the log of the consistent databases. It only rises during a task. */

@@ -3,10 +3,10 @@
 import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../../base/util/index.ts'
 import { type CommandStatistics, flagsOf, isAdministrative } from '../../admin-rules/index.ts'
 import type { NewDenial } from '../../admin-state/index.ts'
-import { isLong, type Reply, type ReplySink } from '../../codec/index.ts'
+import { isLong, joinedWithNext, ok, type Reply, type ReplySink } from '../../codec/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
 import { isError, isReady, type Replies, type Request, type Work } from '../requests/index.ts'
-import type { Call } from './call.ts'
+import { type Call, sampledSlowMsMin } from './call.ts'
 import type { Client } from './client.ts'
 import { describeClient } from './client-line.ts'
 
@@ -14,8 +14,6 @@ export type Context = 'toplevel' | 'multi' | 'lua'
 
 /** Reading the clock costs a tenth of a GET, so only one in so many quick commands, or calls of a script, is timed. */
 const callsPerTiming = 16
-/** A slow log with a lower threshold wants every command. */
-const sampledSlowMsMin = 1
 const untimed = -1
 /** ACL LOG copies so much of a key or a user name. A slice would keep the whole input in memory. */
 const deniedSizeMax = 256
@@ -44,15 +42,41 @@ export function runOnData(
   context: Context,
   out?: ReplySink,
 ): Reply | Steps<Reply> {
-  const { client } = call
-  if (!isRecorded(client, request)) return call.start(request, out)
-  const statistics = statisticsOf(client, request)
-  const beganMs = begin(call, request, context, statistics)
+  const { command } = request
+  const isSampled =
+    command.kind === 'data' && command.subcommands === undefined && (context === 'lua' || request.isQuick)
+  const statistics = isSampled ? call.sampledIn?.statisticsOf(command.lowerName) : undefined
+  if (statistics === undefined || statistics.calls % callsPerTiming === 0)
+    return runObserved(call, request, context, out)
   const work = call.start(request, out)
+  if (!isPlain(work)) return counted(call.client, request, untimed, work)
+  statistics.add(call.tracksLatency)
+  return work
+}
+
+function runObserved(
+  call: Call,
+  request: Request,
+  context: Context,
+  out: ReplySink | undefined,
+): Reply | Steps<Reply> {
+  const beganMs = beginning(call, request, context)
+  return counted(call.client, request, beganMs, call.start(request, out))
+}
+
+/** True only for a reply that is no error. It tells the usual ones without a look inside. */
+function isPlain(work: Reply | Steps<Reply>): work is Reply {
+  return typeof work !== 'object' || work === joinedWithNext || work === ok || work === null
+}
+
+function counted(
+  client: Client,
+  request: Request,
+  beganMs: number,
+  work: Reply | Steps<Reply>,
+): Reply | Steps<Reply> {
   if (isLong(work)) return countAfter(client, request, beganMs, work)
-  if (beganMs === untimed && !isError(work))
-    statistics.add(client.server.admin.settings.current.tracksLatency)
-  else count(client, request, beganMs, work)
+  count(client, request, beganMs, work)
   return work
 }
 

@@ -17,7 +17,6 @@ import {
 } from '../clients/index.ts'
 import { type Batch, notAllowed, ok, type Request } from '../requests/index.ts'
 import { functionStatistics } from './function-commands.ts'
-import { systemKeysOf } from './replicated-scripts.ts'
 import { notBusy } from './script-cache-commands.ts'
 
 type Caller = Pick<Call, 'client' | 'engine'>
@@ -69,7 +68,7 @@ class BusyScript implements EarlyReplier {
       login.user === this.#user || login.mayAdminister('function|stats') ? args : args.slice(0, 2)
     const nowMs = server.admin.options.time.monotonicMs()
     const durationMs = Math.floor(nowMs - (this.beganMs ?? nowMs))
-    const system = systemKeysOf(this.#engine) ?? server.scripts.libraryCopy.system
+    const system = this.#engine.system ?? server.scripts.libraryCopy.system
     return functionStatistics(system, {
       map: ['name', args[1] ?? '', 'command', command, 'duration_ms', durationMs],
     })

@@ -15,7 +15,7 @@ import {
 } from '../../scripting/index.ts'
 import type { Client, Engine } from '../clients/index.ts'
 import { executeOn, inList, isError, notAllowed, ok, Request, unknownSubcommand } from '../requests/index.ts'
-import { noLibraries, systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
+import { noLibraries, withSystemKeys } from './replicated-scripts.ts'
 import { notBusy } from './script-cache-commands.ts'
 import type { Subcommands } from './subcommands.ts'
 
@@ -69,7 +69,7 @@ function atLeader(word: string, handler: Handler): Subcommands[string] {
     const isForRoot = args.some((arg) => /^withcode$/i.test(arg))
     const name = `function|${word.toLowerCase()}`
     if (isForRoot && !client.login.mayAdminister(name)) return [notAllowed(name)]
-    const system = systemKeysOf(engine)
+    const system = engine.system
     if (system !== undefined)
       return inList(withSystemKeys(system, (keys) => handler({ client, engine }, keys, args)))
     const request = new Request(['FUNCTION', word, ...args])

@@ -24,7 +24,12 @@ export {
 export { stopMonitor } from './diagnosis-commands.ts'
 export { migrateIsNotAtomic } from './migrate-request.ts'
 export { Migration } from './migration.ts'
-export { afterLibraries, executeWithLibraries, withLoadedScripts } from './replicated-scripts.ts'
+export {
+  afterLibraries,
+  executeWithLibraries,
+  systemKeysOn,
+  withLoadedScripts,
+} from './replicated-scripts.ts'
 export { restoreScriptOrigin, runScript, withScriptSource } from './script-commands.ts'
 export { crossesModes, runSessionCommand, select, selectWithin } from './session-commands.ts'
 export { runSubcommand } from './subcommands.ts'

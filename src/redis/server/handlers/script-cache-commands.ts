@@ -4,7 +4,7 @@ import { listOf } from '../../commands/index.ts'
 import type { SystemKeys } from '../../scripting/index.ts'
 import type { Client, Engine } from '../clients/index.ts'
 import { inList, ok, type Work } from '../requests/index.ts'
-import { systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
+import { withSystemKeys } from './replicated-scripts.ts'
 import type { Subcommands } from './subcommands.ts'
 
 /** As many as the cache of a node holds. */
@@ -28,12 +28,12 @@ export const scriptSubcommands: Subcommands = {
 }
 
 function listOfExisting(client: Client, hashes: readonly string[], engine: Engine): Work {
-  const system = systemKeysOf(engine)
+  const system = engine.system
   return inList(listOf(hashes, (sha) => Number(client.server.scripts.has(sha, system))))
 }
 
 function onCache(engine: Engine, run: (system: SystemKeys | undefined) => Reply): Work {
-  const system = systemKeysOf(engine)
+  const system = engine.system
   return system === undefined ? [run(undefined)] : inList(withSystemKeys(system, run))
 }
 

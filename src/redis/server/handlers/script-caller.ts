@@ -10,7 +10,6 @@ import { type Call, type Client, rejected, runOnData } from '../clients/index.ts
 import { isError, isReady, type Replies, Request, refusalInScript, type Work } from '../requests/index.ts'
 import { pausesOf } from './busy-script.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
-import { systemKeysOf } from './replicated-scripts.ts'
 
 /** Runs a command that is not about data as it runs for a client. */
 export type Start = (call: Call, request: Request, context: 'lua') => Work
@@ -50,7 +49,7 @@ export class ScriptCaller implements Caller {
     const { args } = script
     this.user = client.login.user
     this.isAlone = engine.peers.isAlone()
-    this.system = systemKeysOf(engine)
+    this.system = engine.system
     this.pause = pausesOf(call, script)
     this.#call = call
     this.#client = client

@@ -8,21 +8,26 @@ import { ScriptCaller, type Start } from './script-caller.ts'
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
 export function runScript(call: Call, script: Request, start: Start): Reply | Steps<Reply> {
-  const { args, command } = script
   const caller = new ScriptCaller(call, script, start)
   script.hasFlushedAll = false
-  const { name, access } = command
-  const method = name.startsWith('FCALL')
-    ? 'callFunction'
-    : name.startsWith('EVALSHA')
-      ? 'evaluateSha'
-      : 'evaluate'
   // A SELECT of the script lasts until its end.
   const { databaseNumber } = call
-  const work = call.client.server.scripts[method](args.slice(1), access === 'read', caller)
+  const work = evaluate(call.client.server.scripts, script, caller)
   if (isSteps(work)) return endAfter(work, call, databaseNumber, caller)
   call.select(databaseNumber)
   return caller.end(work)
+}
+
+function evaluate(
+  scripts: Scripts,
+  { args, command: { name, access } }: Request,
+  caller: ScriptCaller,
+): Reply | Steps<Reply> {
+  const [rest, isReadOnly] = [args.slice(1), access === 'read']
+  if (name === 'EVALSHA' || name === 'EVALSHA_RO') return scripts.evaluateSha(rest, isReadOnly, caller)
+  return name === 'EVAL' || name === 'EVAL_RO'
+    ? scripts.evaluate(rest, isReadOnly, caller)
+    : scripts.callFunction(rest, isReadOnly, caller)
 }
 
 function* endAfter(

@@ -27,7 +27,7 @@ export interface CommandInfo {
   /** `any`: the name does not tell, as for a script. */
   readonly access: 'read' | 'write' | 'any'
   readonly flags: ReadonlySet<Flag>
-  /** A data command that is cheap if it has few arguments and needs no steps. */
+  /** A command on data or a channel that is cheap if it has few arguments and needs no steps. */
   readonly isQuick: boolean
   /** The implementation on a keyspace. XREAD has one too, which never blocks. */
   readonly data: Command | undefined
@@ -72,7 +72,7 @@ function describe(name: string): CommandInfo {
     kind: server?.kind ?? kindOf(data),
     access: data?.isWrite ? 'write' : data !== undefined || flags.has('readOnly') ? 'read' : 'any',
     flags,
-    isQuick: data !== undefined && (flags.has('quick') || flags.has('fast')),
+    isQuick: (data !== undefined || server?.kind === 'publish') && (flags.has('quick') || flags.has('fast')),
     data,
     server,
     facts,

@@ -116,7 +116,7 @@ export class Proposals<Result> {
     if (refusal !== undefined) return Promise.reject(refusal)
     const deadlineMs = this.#options.time.monotonicMs() + options.timeoutMs
     return new Promise((resolve, reject) => {
-      const state = {
+      this.#enqueue({
         sequence: 0,
         term: inQueue,
         isTraced: false,
@@ -124,8 +124,11 @@ export class Proposals<Result> {
         leaderTerm: options.leaderTerm,
         timeMs: options.timeMs,
         guard: options.guard,
-      }
-      this.#enqueue({ ...state, command, deadlineMs, resolve, reject })
+        command,
+        deadlineMs,
+        resolve,
+        reject,
+      })
     })
   }
 
