@@ -22,10 +22,10 @@
  * 8. A leader evicts by no settings older than those in the group's data.
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
- * `first-keys`, `write-times`, `unit-writer`, `forwarder`, `call-window`, `messages`, `forwarded-calls`, `proxy-clients`, `blocked-call`,
- * `roll-calls` with `waking`, `follower-reads`, `linearizable-reads`, `read-reports`, `logged-settings`, `group-entry`,
- * `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica: `log-events`, `log-tail`, `recent-events`,
- * `image-transfer`.
+ * `first-keys`, `write-times`, `unit-writer`, `forwarder`, `call-window`, `messages`, `forwarded-calls`, `proxy-clients`,
+ * `blocked-call`, `roll-calls` with `waking`, `follower-reads`, `linearizable-reads`, `read-reports`, `logged-settings`,
+ * `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica: `log-events`, `log-tail`,
+ * `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'

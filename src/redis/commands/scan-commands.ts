@@ -1,4 +1,4 @@
-import { endsStep, filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { endsStep, filterInSteps, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import { formatDouble, type Reply, type ReplySink } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { type Command, errors, type Refusal, typeNames } from './command.ts'
@@ -6,13 +6,14 @@ import { Glob } from './glob.ts'
 import { inIntegerOrder } from './integer-sets.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-import { itemsOf } from './pages.ts'
+import { sliceInSteps } from './pages.ts'
 import { listOf, pairsOf, ReplyList } from './reply-list.ts'
 import { endWithin } from './shown-items.ts'
 import { inCapitals } from './words.ts'
 
 /** A collection up to this size is returned in one reply, as in Redis. */
 const smallCountMax = 128
+const keysPerStep = 128
 
 const likelyOptions = ['COUNT', 'MATCH']
 
@@ -20,7 +21,7 @@ export const scanCommands: Readonly<Record<string, Command>> = {
   SCAN: {
     group: 'keyspace',
     arity: -2,
-    flags: ['allKeys'],
+    flags: ['quick', 'allKeys'],
     needs: (args) => ({ kind: 'read', of: 'keys', names: [patternOfScan(args)], arePatterns: true }),
     run: scanKeys,
   },
@@ -52,10 +53,10 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
       for (let at = 0; at < keys.length && !found.isFull; at++) {
         const key = keys[at] as string
         if (isWanted(key)) found.add(key)
-        if (endsStep(++work, key)) yield
+        if (++work % keysPerStep === 0 || endsStep(1, key)) yield
       }
       if (found.isFull) break
-      if (endsStep(++work, undefined)) yield
+      if (keys.length === 0) yield
     }
   }
   return found.isFull ? found.reply : [slot >= slotCount ? '0' : `${slot}`, found.reply]
@@ -85,7 +86,9 @@ function scanWith(
       )
         return yield* showHash(keyspace, key, options.isOnlyNames, out)
       const { fields, next } = yield* fieldsFrom(keyspace, key, part, Number(cursor), options.count)
-      const wanted = yield* filterInSteps(fields, (field) => options.glob?.matches(field) !== false)
+      const { glob } = options
+      const wanted =
+        glob === undefined ? fields : yield* filterInSteps(fields, (field) => glob.matches(field))
       const found = yield* detailOf === undefined || options.isOnlyNames
         ? listOf(wanted, String)
         : pairsOf(wanted, (field) => detailOf(keyspace, key, field))
@@ -126,7 +129,7 @@ export function* fieldsFrom(
   // Includes all fields with the same hash, because the next call begins after it.
   const end = last === undefined ? first : order.countBefore(({ hash }) => hash <= last.hash)
   return {
-    fields: yield* mapInSteps(itemsOf(order, first, end), ({ field }) => field),
+    fields: yield* mapInSteps(yield* stepsOf(sliceInSteps(order, first, end)), ({ field }) => field),
     next: last === undefined || end >= order.count ? '0' : `${last.hash + 1}`,
   }
 }

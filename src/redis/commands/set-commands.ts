@@ -1,14 +1,14 @@
 import {
   eachInSteps,
-  endsStep,
   filterInSteps,
   mapInSteps,
   type Steps,
   StringMap,
   StringSet,
   someInSteps,
+  stepsOf,
 } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
+import type { Reply, ReplySink } from '../codec/index.ts'
 import { type Command, errors } from './command.ts'
 import { adds, hasResult, movesMember, removes, stores } from './event-rules.ts'
 import { inIntegerOrder, mayBeIntegerSet } from './integer-sets.ts'
@@ -18,11 +18,15 @@ import { collectForReply, countAmong } from './pages.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom, randomFields } from './random-members.ts'
 import { listOf } from './reply-list.ts'
-import { showAllFields } from './shown-items.ts'
+import { showAllFields, showEach } from './shown-items.ts'
 
 type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
 
 const lookupsPerStep = 16
+/** Redis keeps the members of a larger set in no order, so a program cannot rely on one. */
+const orderedCountMax = 128
+/** To look a member up takes as long as to pass so many. */
+const passesPerLookup = 16
 
 const { read, fastRead, insertion, storing, removal, extraction, transfer } = presets({
   group: 'set',
@@ -94,9 +98,9 @@ export const setCommands: Readonly<Record<string, Command>> = {
     flags: ['quick'],
     run: (keyspace, [key = '', ...rest]) => pickRandom(keyspace, key, 'set', rest),
   },
-  SUNION: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(union(keyspace, keys)) },
-  SINTER: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(intersection(keyspace, keys)) },
-  SDIFF: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(difference(keyspace, keys)) },
+  SUNION: { ...readMany, arity: -2, run: (keyspace, keys, out) => asSet(union(keyspace, keys), out) },
+  SINTER: { ...readMany, arity: -2, run: (keyspace, keys, out) => asSet(intersection(keyspace, keys), out) },
+  SDIFF: { ...readMany, arity: -2, run: (keyspace, keys, out) => asSet(difference(keyspace, keys), out) },
   SUNIONSTORE: storeWith('sunionstore', union),
   SINTERSTORE: storeWith('sinterstore', intersection),
   SDIFFSTORE: storeWith('sdiffstore', difference),
@@ -149,8 +153,9 @@ function storeWith(event: string, combine: Combine): Command {
   }
 }
 
-function* asSet(members: Steps<readonly string[]>): Steps<Reply> {
-  return { set: inIntegerOrder(yield* members) }
+function* asSet(steps: Steps<readonly string[]>, out: ReplySink): Steps<Reply> {
+  const members = inIntegerOrder(yield* steps)
+  return yield* stepsOf(showEach(members, 0, out, (member) => out.text(member), 'set'))
 }
 
 function membersOf(keyspace: Keyspace, key: string): Steps<readonly string[]> {
@@ -168,17 +173,21 @@ function* union(keyspace: Keyspace, keys: readonly string[]): Steps<readonly str
 
 /** The remaining members are never more than the next set has, so the work is at most the size of all sets. */
 function* intersection(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
-  const others = keys.length === 2 && keys[0] !== keys[1] ? keys : [...(yield* distinct(keys))]
-  let [smallest, countMin] = ['', Number.POSITIVE_INFINITY]
-  for (const [at, key] of others.entries()) {
-    const count = keyspace.count(key, 'set')
-    if (count < countMin) [smallest, countMin] = [key, count]
-    if (endsStep(at + 1, key)) yield
-  }
-  let left = yield* membersOf(keyspace, smallest)
-  for (const [at, key] of others.entries()) {
-    if (key !== smallest) left = yield* filterInSteps(left, (member) => keyspace.has(key, 'set', member))
-    if (at + 1 < others.length && others.length > 2) yield
+  const sets = yield* mapInSteps(
+    keys.length === 2 && keys[0] !== keys[1] ? keys : yield* distinct(keys),
+    (key) => ({ key, count: keyspace.count(key, 'set') }),
+  )
+  const smallest = sets.reduce((one, other) => (other.count < one.count ? other : one))
+  const partner =
+    smallest.count > orderedCountMax
+      ? sets.find((set) => set !== smallest && set.count <= passesPerLookup * smallest.count)
+      : undefined
+  const merging = partner && keyspace.commonMembers?.(smallest.key, partner.key)
+  let left = yield* merging ?? membersOf(keyspace, smallest.key)
+  for (const [at, set] of sets.entries()) {
+    if (set !== smallest && (set !== partner || merging === undefined))
+      left = yield* filterInSteps(left, (member) => keyspace.has(set.key, 'set', member))
+    if (at > 1) yield
   }
   return left
 }

@@ -14,6 +14,8 @@ import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
 /** So many strings are made in one step. */
 const pageSize = 32
+/** So many items are looked up or copied in one step. */
+const shownPerStep = 128
 
 export function isTooLarge(out: ReplySink): boolean {
   return out.size > heldBytesMax
@@ -50,11 +52,12 @@ export function showEach(
   first: number,
   out: ReplySink,
   show: (arg: string) => unknown,
+  type: 'list' | 'set' = 'list',
 ): Reply | Steps<Reply> {
   const count = args.length - first
-  out.begin('list', count)
+  out.begin(type, count)
   return showAll(out, count, (shownCount) => {
-    const end = Math.min(count, shownCount + pageSize)
+    const end = Math.min(count, shownCount + shownPerStep)
     const sizeMax = out.size + shownBytesMax
     let at = shownCount
     while (at < end && out.size < sizeMax) show(args[first + at++] as string)

@@ -1,5 +1,5 @@
 import { eachInSteps, endsStep, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
+import type { Reply, ReplySink } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, wrongCount } from './command.ts'
 import { popsFirst, removes, setsScores } from './event-rules.ts'
@@ -38,11 +38,11 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     merge: 'inexact',
     isBlind: true,
     events: setsScores(2, 'zincr'),
-    run: (keyspace, { 0: key = '', 1: amount = '', 2: member = '' }) => {
+    run: (keyspace, { 0: key = '', 1: amount = '', 2: member = '' }, out) => {
       const number = parseFloatArgument(amount)
       if (number === undefined) return errors.notFloat
       const score = keyspace.addToScore(key, member, number)
-      return score === undefined ? noNumber : { double: score }
+      return score === undefined ? noNumber : showScore(score, out)
     },
   },
   ZREM: {
@@ -64,7 +64,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     ...read,
     arity: 3,
     flags: ['fast'],
-    run: (keyspace, { 0: key = '', 1: member = '' }) => scoreReply(keyspace, key, member),
+    run: (keyspace, { 0: key = '', 1: member = '' }, out) => showScore(keyspace.score(key, member), out),
   },
   ZMSCORE: {
     ...fastRead,
@@ -112,6 +112,12 @@ function* scoredPairs(members: readonly Scored[]): Steps<readonly Reply[]> {
   const items: Reply[] = []
   yield* eachInSteps(members, ({ member, score }) => items.push(member, { double: score }))
   return items
+}
+
+function showScore(score: number | undefined, out: ReplySink): Reply {
+  if (score === undefined) return null
+  out.double(score)
+  return out.end()
 }
 
 function scoreReply(keyspace: Keyspace, key: string, member: string): Reply {

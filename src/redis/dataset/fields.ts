@@ -121,6 +121,30 @@ export class Fields {
     }
   }
 
+  /** Returns the fields that `other` has too. Both are sorted by hash, so it passes each once, and copies only these names. */
+  *commonWith(other: Fields): Steps<string[]> {
+    const common: string[] = []
+    for (let rank = 0, otherRank = 0; rank < this.count && otherRank < other.count;) {
+      const [own, theirs] = [this.#tree.itemsFrom(rank), other.#tree.itemsFrom(otherRank)]
+      while (own.index < own.count && theirs.index < theirs.count) {
+        const difference = own.weight() - theirs.weight()
+        const name = difference === 0 ? own.name() : ''
+        const order = difference === 0 ? -theirs.compareName(name) : difference
+        if (order === 0) common.push(name)
+        if (order <= 0) {
+          own.index++
+          rank++
+        }
+        if (order >= 0) {
+          theirs.index++
+          otherRank++
+        }
+      }
+      yield
+    }
+    return common
+  }
+
   freeSome(): boolean {
     this.#forgetArrivals()
     return this.#tree.freeSome()

@@ -18,8 +18,8 @@
  * 4. Deleting or renaming a key, flushing a database, and their undo take constant time. So does the split of a shard.
  * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.
  *
- * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `packed-changes`, `dataset-keyspace`, `dataset`,
- * `renames`, `frozen-dataset`.
+ * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `packed-changes`, `sealed-effects`,
+ * `dataset-keyspace`, `dataset`, `renames`, `frozen-dataset`.
  * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
  * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
  * Trims: `survivors`.

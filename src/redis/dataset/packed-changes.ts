@@ -136,8 +136,8 @@ export class ChangePacker implements TextSink {
   }
 
   /**
-   * Adds the removal of a stream's entry, straight from its bytes. `effect` stands for it, with an empty field. Returns the size of
-   * the id.
+   * Adds the removal of a stream's entry, straight from its bytes. `effect` stands for it, with an empty field. Returns the size
+   * of the id.
    */
   addRemoval(effect: Effect, entry: PieceItems): number {
     entry.showValue(this)

@@ -30,7 +30,8 @@
  * `clients/` (their state, and what waits or is pushed), `handlers/` (the commands that are not in `redis/commands`).
  *
  * Files in reading order: `server`, `connection`, `session` with `client-pause` and `lease-checks`, `dispatch`, `watched-keys`.
- * Always-writable: `executor`. Consistent: `pipeline`, `pipeline-run`. The web console: `visit`. Sentinel: `sentinel-port`, `empty-backend`.
+ * Always-writable: `executor`. Consistent: `pipeline`, `pipeline-run`. The web console: `visit`.
+ * Sentinel: `sentinel-port`, `empty-backend`.
  */
 
 export type { RedisAccess } from './access/index.ts'

@@ -73,7 +73,7 @@ export class PipelineRun {
     )
   }
 
-  /** Returns the replies to the first batches, one each, or a promise if the only batch has blocked. Call it in `Turns.runIsolated`. */
+  /** Returns one reply for each of the first batches, or a promise if the only one has blocked. Call it in `runIsolated`. */
   start(): Work {
     const { client, form } = this.#pipeline
     client.server.turns.noteRequest()

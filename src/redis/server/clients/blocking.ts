@@ -64,7 +64,7 @@ export class Blocking {
     this.#databaseOf = databaseOf
   }
 
-  /** Takes an element if there is one, and blocks otherwise. `sent` is undefined in a transaction or script, where nothing blocks. */
+  /** Takes an element, or blocks if there is none. `sent` is undefined in a transaction or script, where nothing blocks. */
   *take(operation: BlockingOperation, call: BlockingCall, sent: Request | undefined): Steps<Replies> {
     const database: Database = call
     if (operation.probe !== undefined) {
