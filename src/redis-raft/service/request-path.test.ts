@@ -38,6 +38,8 @@ const otherRequests = [
   'zrange K 0 -1 withscores',
   'rename K K',
   'sinterstore K K K',
+  'xadd K N-N f N',
+  'xread count N streams K 0',
 ]
 const contentReads = ['get K', 'hmget K 0 1 2', 'smismember K 0 1 2', 'zmscore K 0 1 2', 'lrange K 0 -1']
 
@@ -116,6 +118,28 @@ test('a pipeline heeds a skipped reply, a pause and permissions', async () => {
     await story.end(client('auth ann any', 'incr n', 'incr other', 'incr n')),
     /^\+OK :4 -NOPERM .* :5$/,
   )
+})
+
+test('SELECT lasts to the end of a script, and beyond a transaction', async () => {
+  const story = await Story.begin()
+  for (const node of story.roles.slice(0, 2)) {
+    const send = await story.clientAt(node)
+    const script = "eval redis.call('select',2);return(redis.call('incr','n')) 0"
+    assert.equal(await story.end(send('flushall', script, 'get n', script)), '+OK :1 $-1 :2')
+    assert.equal(
+      await story.end(send('multi', script, 'get n', 'select 2', 'get n', 'exec', 'get n')),
+      `+OK ${'+QUEUED '.repeat(4)}*4 :3 $-1 +OK 3 3`,
+    )
+  }
+})
+
+test('a script that has run is missing after SCRIPT FLUSH at another node', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const sha = await story.run(leader, 'script load return(1)')
+  assert.equal(await story.run(leader, `evalsha ${sha} 0`, `evalsha ${sha} 0`), ':1 :1')
+  assert.equal(await story.run(follower, 'script flush'), '+OK')
+  assert.match(await story.run(leader, `evalsha ${sha} 0`), /^-NOSCRIPT/)
 })
 
 /** Every other one has only quick requests. */

@@ -10,7 +10,19 @@ type Command = (out: ReplySink) => Reply
 
 const sizes = [0, 1, 3, 4, 5, 9, 10, 100, 161, 1_000, 32_768, 32_769, 130_000]
 const doubles = [0, 1, -1, 99, 1.5, 2 ** 31, Number.NEGATIVE_INFINITY]
-const plainReplies: readonly Reply[] = [ok, 0, 7, -1, 2 ** 31, null, 'text', { error: 'ERR no' }, ['a', 1]]
+const long = 'x'.repeat(20_000)
+const plainReplies: readonly Reply[] = [
+  ...[
+    ok,
+    { status: 'QUEUED' },
+    { status: 's'.repeat(40) },
+    { error: 'ERR no' },
+    { double: 2 },
+    { double: -0.5 },
+  ],
+  ...[0, 7, -1, 2 ** 31, null, 'text'],
+  ...[[], ['a', 1], [null, [-3, [long]]], [long, long], ['a', [{ double: 1 }]]],
+]
 const types: readonly AggregateType[] = ['list', 'map', 'set', 'pairs']
 
 function randomItem(random: SeededRandom): (out: ReplySink) => void {

@@ -52,7 +52,7 @@ export { commandFacts, findCommand, isWriteRequest, mayGrow, requestKeys } from 
 export { redisVersions, versionNumberOf } from './redis-version.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { type ServerCommand, serverCommands } from './server-commands.ts'
-export { isTooLarge, showFieldTexts, showScoredTexts, showTextOrNothing } from './shown-items.ts'
+export { isTooLarge, showFieldTexts, showTextOrNothing } from './shown-items.ts'
 export { pack, unpack } from './stream.ts'
 export { redisDigestOf } from './stream-digests.ts'
 export { noGroupToRead, withoutBlockOption } from './stream-reads.ts'

@@ -327,6 +327,42 @@ test('a stream forgets its last entry after an undo, and the sizes of its first 
   play('XTRIM s MAXLEN ~ 4 => :0\nXDEL s 1-0 2-0 => :2\nXTRIM s MAXLEN ~ 2 => :1', replica)
 })
 
+test('a trim of a stream reaches a follower and can be undone, whatever the sizes of its entries', () => {
+  for (const kept of [0, 1, 1_500, 2_999]) {
+    const leader = new Replica()
+    for (let at = 1; at <= 3_000; at++)
+      leader.reply('XADD', 'x', `${at}-1`, 'f', 'v'.repeat(at % 700 === 0 ? 40_000 : at % 300))
+    const follower = new Replica().apply(leader.dataset.seal().chunks())
+    const before = leader.contents()
+    const rest = leader.reply('XRANGE', 'x', `${3_001 - kept}`, '+')
+    assert.equal(leader.reply('XTRIM', 'x', 'MAXLEN', `${kept}`), 3_000 - kept)
+    assert.deepEqual(leader.reply('XRANGE', 'x', '-', '+'), rest)
+    const effects = leader.dataset.seal()
+    assert.deepEqual(follower.apply(effects.chunks()).contents(), leader.contents())
+    assert.equal(follower.dataset.checksum, leader.dataset.checksum)
+    effects.undo()
+    assert.deepEqual(leader.contents(), before)
+  }
+})
+
+test('large sets have the right intersection, also if their sizes differ widely', () => {
+  const replica = new Replica()
+  const multiples = (factor: number): string[] =>
+    Array.from({ length: Math.floor(12_000 / factor) }, (_, at) => `m${factor * (at + 1)}`)
+  for (const factor of [2, 3, 5, 70, 7_001]) replica.reply('SADD', `${factor}`, ...multiples(factor))
+  for (const [keys, common] of [
+    [[2, 3], 6],
+    [[5, 2, 3, 5], 30],
+    [[2, 70], 70],
+    [[70, 3, 5], 210],
+    [[3, 3], 3],
+    [[2, 7_001], 14_002],
+  ] as const) {
+    const { set } = replica.reply('SINTER', ...keys.map(String)) as { set: string[] }
+    assert.deepEqual(set.toSorted(), multiples(common).sort(), `${keys}`)
+  }
+})
+
 test('the checksum tells apart data that differs', () => {
   const scripts = [
     ...'SET a 1|SET a 2|SET b 1|SET a 1 PX 5|SET a 1 PX 6|SELECT 1\nSET a 1|SADD a 1|RPUSH a 1 2|RPUSH a 2 1'.split(

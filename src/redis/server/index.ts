@@ -55,7 +55,7 @@ export { emptyBackend } from './empty-backend.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export { inAttempts, replyBeforeTurn, runsInAttempts, waitMsMax, withScriptSource } from './handlers/index.ts'
 export { Pipeline } from './pipeline.ts'
-export { type PipelineCall, type PipelinePlace, PipelineRun } from './pipeline-run.ts'
+export { type PipelineCall, PipelineRun } from './pipeline-run.ts'
 export {
   type Backend,
   type Batch,

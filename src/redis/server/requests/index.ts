@@ -49,7 +49,6 @@ export {
   type SlotKeys,
   type Storage,
   type Store,
-  type Transaction,
   type Work,
   watchBroken,
 } from './store.ts'
