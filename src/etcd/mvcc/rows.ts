@@ -54,14 +54,15 @@ export function writeEncodedKey(bytes: Uint8Array, start: number, key: Uint8Arra
   return at
 }
 
-/** Returns the client key. It often shares the memory of the encoded key. */
+/** Returns the client key. */
 export function decodeKey(encodedKey: Uint8Array): Uint8Array {
   const end = encodedKey.length - 2
   assert(
     end > 0 && encodedKey[end] === 0 && encodedKey[end + 1] === 0,
     'an encoded key ends with two zero bytes',
   )
-  if (encodedKey.indexOf(0) === end) return encodedKey.subarray(0, end)
+  // A view of a short array costs more than a copy: V8 first moves its bytes off the heap.
+  if (encodedKey.indexOf(0) === end) return encodedKey.slice(0, end)
   const key = new Uint8Array(end)
   let size = 0
   for (let at = 0; at < end; at++) {
