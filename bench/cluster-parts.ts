@@ -22,6 +22,7 @@ import type { Sample } from './rounds.ts'
 interface LoadShape {
   readonly connections: number
   readonly streams: number
+  readonly perSecondMax?: number | undefined
   readonly keyCount: number
   readonly warmUpMs: number
 }
@@ -180,8 +181,8 @@ function quotaFlags(command: string): string[] {
 }
 
 function putsOn(node: ProcessNode, shape: LoadShape, countedMs: number): Generator<'load'> {
-  const { keyCount, connections, streams, warmUpMs } = shape
-  const plan = { keyCount, connections, streams, warmUpMs, countedMs, valueBytes, seed: 1 }
+  const { keyCount, connections, streams, perSecondMax, warmUpMs } = shape
+  const plan = { keyCount, connections, streams, perSecondMax, warmUpMs, countedMs, valueBytes, seed: 1 }
   return new Generator('load', { ...targetOf(node), ...plan, operation: 'put' })
 }
 

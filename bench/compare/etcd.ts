@@ -86,16 +86,22 @@ function failover(plan: Plan): Work<Servers> {
 
 function catchUp(plan: Plan): Work<Servers> {
   const behindMib = plan.data(1_024)
-  const sizes = { ...busy, behindMib, keyCount: 1_000_000, warmUpMs: 1_000, countedMs: plan.load(5_000) }
-  const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB under load`
+  // Both servers can take this rate. At full speed, the faster one would give its follower more to catch up.
+  const perSecondMax = 2_000
+  const sizes = {
+    ...busy,
+    perSecondMax,
+    behindMib,
+    keyCount: 1_000_000,
+    warmUpMs: 1_000,
+    countedMs: plan.load(5_000),
+  }
+  const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB at ${perSecondMax.toLocaleString('en')} puts a second`
   return {
     id: 'etcd-catch-up',
     rounds: plan.rounds.large,
     hasLimit: false,
-    shown: [
-      { work, metric: 'caughtUpSeconds', unit: ' s', p99Metric: 'otherPutsP99Ms' },
-      { work: 'puts meanwhile', metric: 'putsPerSecondMeanwhile', unit: '/s' },
-    ],
+    shown: [{ work, metric: 'caughtUpSeconds', unit: ' s', p99Metric: 'otherPutsP99Ms' }],
     measure: (_, side) => measureCatchUp(commandOf(plan, side), sizes),
   }
 }

@@ -9,8 +9,8 @@ export interface LoadConnectionOptions extends Target {
   readonly first: RequestTemplate
   readonly later: RequestTemplate
   nextKey(): number
-  /** Returns false when no more requests should start. */
-  mayStart(nowMs: number): boolean
+  /** Returns how many requests may start now. */
+  startsAllowed(nowMs: number): number
   started(): void
   /** `status` is the gRPC status, or what broke the stream. */
   answered(latencyMs: number, nowMs: number, status: string, bytes: number): void
@@ -49,7 +49,7 @@ export class LoadConnection {
     await this.#connection.ready()
   }
 
-  /** Sends the first requests. */
+  /** Sends the requests that may start. Each response does so too. */
   start(): void {
     this.#fill(performance.now())
   }
@@ -62,8 +62,11 @@ export class LoadConnection {
 
   #fill(nowMs: number): void {
     const { later, first, streams } = this.#options
-    let count = Math.min(streams - this.#underWay.size, Math.floor(this.#sendWindow / later.dataBytes))
-    if (!this.#options.mayStart(nowMs)) count = 0
+    const count = Math.min(
+      streams - this.#underWay.size,
+      Math.floor(this.#sendWindow / later.dataBytes),
+      this.#options.startsAllowed(nowMs),
+    )
     if (count <= 0) return
     const isFirst = this.#nextStream === 1
     const out = Buffer.allocUnsafe(

@@ -11,6 +11,8 @@ export interface LoadPlan extends Target {
   readonly connections: number
   /** Requests in flight on each connection. */
   readonly streams: number
+  /** Limits the rate, so that a faster server gets no more work than a slower one. */
+  readonly perSecondMax?: number | undefined
   readonly keyCount: number
   readonly valueBytes: number
   readonly warmUpMs: number
@@ -32,6 +34,8 @@ export interface LoadReport extends Usage {
 
 /** Time limit for the last responses. */
 const endDeadlineMs = 20_000
+/** A load with a limited rate starts its requests at this interval, on the next connection each time. */
+const paceMs = 1
 
 /** Keeps a fixed number of requests in flight on each connection, during the warm-up and the counted time. */
 export class LoadRun {
@@ -42,6 +46,7 @@ export class LoadRun {
   readonly #ended = Promise.withResolvers<void>()
   #beginMs = Number.POSITIVE_INFINITY
   #endMs = Number.POSITIVE_INFINITY
+  #startedCount = 0
   #underWay = 0
   #answerBytes = 0
 
@@ -51,26 +56,31 @@ export class LoadRun {
   }
 
   async run(control: LoadControl = noControl): Promise<LoadReport> {
-    const { warmUpMs, countedMs, connections: count, serverPid } = this.#plan
+    const { warmUpMs, countedMs, connections: count, serverPid, perSecondMax } = this.#plan
     const options = this.#connectionOptions()
     const connections = Array.from({ length: count }, () => new LoadConnection(options))
     const failed = this.#ended.promise.then(() => Promise.reject(new Error('ended before it began')))
     const meter = new Meter(serverPid)
+    let pacing: NodeJS.Timeout | undefined
     try {
       await Promise.race([Promise.all(connections.map((connection) => connection.ready())), failed])
       this.#beginMs = performance.now() + warmUpMs
       this.#endMs = this.#beginMs + countedMs
       for (const connection of connections) connection.start()
+      let turn = 0
+      if (perSecondMax !== undefined) pacing = setInterval(() => connections[turn++ % count]?.start(), paceMs)
       await Promise.race([pause(warmUpMs), failed])
       meter.begin()
       control.begun()
       await Promise.race([countedTime(countedMs), control.stop, this.#ended.promise])
       this.#endMs = Math.min(this.#endMs, performance.now())
       const usage = meter.end()
+      if (this.#underWay === 0) this.#ended.resolve()
       const unanswered = (): string => `${this.#underWay} requests were not answered`
       await withDeadline(this.#ended.promise, endDeadlineMs, unanswered)
       return this.#report(usage)
     } finally {
+      clearInterval(pacing)
       failed.catch(() => undefined)
       for (const connection of connections) connection.destroy()
     }
@@ -85,11 +95,22 @@ export class LoadRun {
       streams,
       ...renderRequests({ ...this.#plan, authority: `${host}:${port}` }),
       nextKey: () => this.#random.between(0, keyCount),
-      mayStart: (nowMs) => nowMs < this.#endMs,
-      started: () => this.#underWay++,
+      startsAllowed: (nowMs) => this.#startsAllowed(nowMs),
+      started: () => {
+        this.#startedCount++
+        this.#underWay++
+      },
       answered: (...answer) => this.#answered(...answer),
       failed: (error) => this.#ended.reject(error),
     }
+  }
+
+  #startsAllowed(nowMs: number): number {
+    const { perSecondMax, warmUpMs } = this.#plan
+    if (nowMs >= this.#endMs) return 0
+    if (perSecondMax === undefined) return Number.POSITIVE_INFINITY
+    const runMs = Math.max(0, nowMs - this.#beginMs + warmUpMs)
+    return Math.floor((runMs * perSecondMax) / 1_000) - this.#startedCount
   }
 
   #answered(latencyMs: number, nowMs: number, status: string, bytes: number): void {
