@@ -3,7 +3,7 @@ import type { CallStack } from './call-stack.ts'
 import { makeCoroutineLibrary } from './coroutine-library.ts'
 import { type Frame, framePending, runFrames } from './frames.ts'
 import { asNumber, isList, type Machine, unpackedMax } from './machine.ts'
-import { costs } from './meter.ts'
+import { aborted, costs } from './meter.ts'
 import { errorAt } from './sites.ts'
 import { translate } from './translator.ts'
 import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Value } from './values.ts'
@@ -12,8 +12,8 @@ import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Va
 const stepsPerCodeByte = 60
 
 /**
- * Compiles a script. Errors: `LuaError`, with Lua's wording. `chunk` names the script in errors. A resumable script can pause,
- * and its calls are slower.
+ * Compiles a script. Errors: `LuaError`, with Lua's wording; `LimitError`. `chunk` names the script in errors. A resumable script
+ * can pause, and its calls are slower.
  */
 export function compile(
   machine: Machine,
@@ -29,7 +29,7 @@ export function compile(
     return new Function('$', `'use strict'; ${code}`)(machine) as LuaFunction
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new LuaError(`${chunk}: chunk has too many syntax levels`, chunk)
+    throw aborted('its code is nested too deeply')
   }
 }
 
@@ -148,6 +148,7 @@ function succeeded(machine: Machine, result: Result): Result {
 function failed(machine: Machine, error: unknown, { depth, count }: Mark, handle: Handler): Result {
   if (!(error instanceof LuaError)) throw error
   const { stack } = machine
+  machine.hasOverflowed ||= error.isOverflow
   machine.meter.spend(costs.error * (1 + stack.count - count))
   stack.depth = depth
   stack.count = count

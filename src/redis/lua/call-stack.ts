@@ -1,5 +1,5 @@
 import { errorAt } from './sites.ts'
-import type { Userdata } from './values.ts'
+import type { LuaError, Userdata } from './values.ts'
 
 /** The depth limit. A unit is about 400 bytes of the stack, of which Node has almost a megabyte. */
 const depthMax = 1_000
@@ -34,7 +34,7 @@ export class CallStack {
   /** Errors: `LuaError`. */
   push(site: string, weight: number): void {
     const { depth, count } = this
-    if (depth >= this.depthMax) throw errorAt(site, 'stack overflow')
+    if (depth >= this.depthMax) throw overflowAt(site)
     this.depth = depth + weight
     this.count = count + 1
     this.sites[count] = site
@@ -49,4 +49,10 @@ export class CallStack {
   siteAt(level: number): string {
     return (level >= 1 && this.sites[this.count - level]) || ''
   }
+}
+
+function overflowAt(site: string): LuaError {
+  const error = errorAt(site, 'stack overflow')
+  error.isOverflow = true
+  return error
 }

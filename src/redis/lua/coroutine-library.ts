@@ -58,7 +58,10 @@ function* resume(
   if (coroutine.status !== 'suspended') return [false, `cannot resume ${coroutine.status} coroutine`]
   const outerStack = machine.stack
   const depthMax = outerStack.depthMax - outerStack.depth - resumeDepth
-  if (coroutine.stack.depth >= depthMax) return [false, 'C stack overflow']
+  if (coroutine.stack.depth >= depthMax) {
+    machine.hasOverflowed = true
+    return [false, 'C stack overflow']
+  }
   machine.meter.spend(costs.conversion)
   const resumer = outerStack.coroutine && coroutines.get(outerStack.coroutine)
   if (resumer !== undefined) resumer.status = 'normal'
@@ -73,6 +76,7 @@ function* resume(
     return [true, ...machine.all(step.value)]
   } catch (error) {
     if (!(error instanceof LuaError)) throw error
+    machine.hasOverflowed ||= error.isOverflow
     machine.meter.spend(costs.error * coroutine.stack.count)
     coroutine.status = 'dead'
     return [false, error.value]

@@ -17,6 +17,8 @@
  *    everything else is quoted. No source, object or address of the host becomes a Lua value.
  * 2. Infinite loops and infinite recursion end with an error, and no string exceeds the limit.
  * 3. The call depth stays far below JavaScript's stack limit, because an overflow inside the host could leave half of a change.
+ * 4. A limit that Redis does not have throws a `LimitError`. Only a stack overflow can be caught, because an endless recursion
+ *    can be caught in Redis, and looks like one that is merely too deep. `hasOverflowed` tells the host of it.
  *
  * Left out: binary chunks, weak tables, the libraries for files and processes, and `getfenv`, `setfenv` and `newproxy`, which
  * Redis has removed for security.
@@ -35,7 +37,7 @@ export { toInteger } from './format.ts'
 export type { Frame } from './frames.ts'
 export { Machine } from './machine.ts'
 export { makeMathLibrary } from './math-library.ts'
-export { costs, LimitError, type Meter } from './meter.ts'
+export { aborted, costs, LimitError, type Meter } from './meter.ts'
 export { formatGeneral, formatNumber, parseNumber } from './numbers.ts'
 export { makeStringLibrary } from './string-library.ts'
 export { makeTableLibrary } from './table-library.ts'

@@ -1,7 +1,7 @@
 import { present, type Steps } from '../../base/util/index.ts'
 import { CallStack } from './call-stack.ts'
 import { type Frame, framePending, runFrames, type Suspendable, tailCallPending } from './frames.ts'
-import { type Check, costs, Meter } from './meter.ts'
+import { aborted, type Check, costs, Meter } from './meter.ts'
 import { formatNumber, parseNumber, power } from './numbers.ts'
 import { describe, errorAt, locationOf } from './sites.ts'
 import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Value } from './values.ts'
@@ -42,6 +42,8 @@ export class Machine {
   stack: CallStack = new CallStack()
   /** The script that runs has resumable functions, so what it loads must have them, too. */
   isResumable = false
+  /** The script has caught a stack overflow, which Redis may not have had. */
+  hasOverflowed = false
   readonly #stringSizeMax: number
   #tailCall: TailCall | undefined
   #frame: Frame | undefined
@@ -74,6 +76,7 @@ export class Machine {
     if (!this.stack.isUnused) this.stack = new CallStack()
     this.#addresses = undefined
     this.isResumable = false
+    this.hasOverflowed = false
     this.#longKeyBytes = 0
     this.#tailCall = undefined
     this.#frame = undefined
@@ -209,7 +212,7 @@ export class Machine {
   }
 
   #enterWith(site: string, { length }: readonly Value[], weight: number): void {
-    if (length > valueCountMax) throw errorAt(site, 'stack overflow')
+    if (length > valueCountMax) throw aborted('a call has more than 10,000 arguments')
     this.stack.push(site, weight + (length >> 5))
     this.meter.spend(costs.call + 2 * length)
   }
@@ -366,7 +369,7 @@ export class Machine {
       throw errorAt(site, `attempt to concatenate ${shown}`)
     }
     // V8 copies nothing yet.
-    this.checkSize(left.length + right.length, 0, site)
+    this.checkSize(left.length + right.length, 0)
     this.meter.spend(costs.concatenation)
     return left + right
   }
@@ -377,9 +380,9 @@ export class Machine {
     return asString(value)
   }
 
-  /** Call it before making a string of this size. `added` is the number of bytes to copy. */
-  checkSize(size: number, added: number = size, site?: string): void {
-    if (!(size <= this.#stringSizeMax)) throw errorAt(site ?? this.stack.siteAt(1), 'string length overflow')
+  /** Call it before making a string of this size. `added` is the number of bytes to copy. Errors: `LimitError`. */
+  checkSize(size: number, added: number = size): void {
+    if (!(size <= this.#stringSizeMax)) throw aborted('a string is too long')
     this.meter.expect(size)
     if (added > 0) this.meter.copy(added)
   }

@@ -88,3 +88,8 @@ export class Meter {
     this.isPauseDue = this.#check(steps, aheadSteps)
   }
 }
+
+/** Returns the error that ends a script at a limit. Its message is the reply. */
+export function aborted(reason: string): LimitError {
+  return new LimitError(`ERR The script was ended because ${reason}. Nothing was changed.`)
+}

@@ -1,3 +1,5 @@
+import { aborted } from './meter.ts'
+
 /** These patterns are unambiguous. Otherwise a long string would cause catastrophic backtracking. */
 const hexadecimalForm = /(?:[0-9a-f]+(?:\.[0-9a-f]*)?|\.[0-9a-f]+)(?:p[-+]?[0-9]+)?/.source
 const decimalForm = /(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:e[-+]?[0-9]+)?/.source
@@ -11,9 +13,12 @@ const integerForm = /^-?[0-9]+$/
 /** No sensible numeral is longer. Without a limit, a script could parse a huge one repeatedly at the cost of one step. */
 const numberSizeMax = 2_000
 
-/** The number that a string stands for, as `strtod` of C reads it, or undefined. */
+/** The number that a string stands for, as `strtod` of C reads it, or undefined. Errors: `LimitError`. */
 export function parseNumber(text: string): number | undefined {
-  if (text.length > numberSizeMax) return undefined
+  if (text.length > numberSizeMax) {
+    if (numberForm.test(text.slice(0, numberSizeMax))) throw aborted('a numeral has more than 2,000 bytes')
+    return undefined
+  }
   if (integerForm.test(text)) return Number(text)
   const match = numberForm.exec(text)
   if (match === null) return undefined

@@ -1,5 +1,5 @@
 import type { Machine } from './machine.ts'
-import { costs } from './meter.ts'
+import { aborted, costs } from './meter.ts'
 import { none, type Value } from './values.ts'
 
 /** Part of the string that a pattern in parentheses has matched. */
@@ -53,7 +53,7 @@ export class Matcher {
     const [text, pattern] = [this.#text, this.#pattern]
     let at = from
     let next = patternFrom
-    if (++this.#level > levelMax) throw this.#machine.error('pattern too complex')
+    if (++this.#level > levelMax) throw aborted('a pattern is too complex')
     for (;;) {
       this.#machine.meter.spend(costs.item)
       if (next === pattern.length) break

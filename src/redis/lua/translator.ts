@@ -9,7 +9,7 @@ import {
   unaryPriority,
 } from './expression.ts'
 import type { Token } from './lexer.ts'
-import type { Meter } from './meter.ts'
+import { aborted, type Meter } from './meter.ts'
 import { Scopes } from './scopes.ts'
 import { Tokens } from './tokens.ts'
 
@@ -22,6 +22,7 @@ const waitingForCall = 8
 const waitingForOperator = 4
 /** Operators in a row. JavaScript nests them, and its own parser has a limit. */
 const chainMax = 1_000
+const chainTooLong = 'its code has more than 1,000 operators or branches in a row'
 
 /**
  * A pass through a loop or function costs `passSteps`, and a step per `tokensPerStep`. Costlier operators count for themselves.
@@ -165,7 +166,7 @@ class Translator {
     const opening = this.#tokens.advance()
     let code = ''
     for (let count = 0; ; count++) {
-      if (count > chainMax) throw this.#tokens.error('function or expression too complex')
+      if (count > chainMax) throw aborted(chainTooLong)
       const condition = test(this.#expression())
       this.#tokens.expect('then')
       code += `if (${condition}) {${this.#block()}}`
@@ -350,7 +351,7 @@ class Translator {
           scope.addWaiting(-count * waitingForOperator)
           return left
         }
-        if (count > chainMax) throw this.#tokens.error('function or expression too complex')
+        if (count > chainMax) throw aborted(chainTooLong)
         scope.addWaiting(waitingForOperator)
         const { source, line } = this.#tokens.advance()
         left = this.#binary(source, left, this.#expression(operator[1]), line)
@@ -421,7 +422,7 @@ class Translator {
     const scope = this.#scopes.function
     let left = this.#primary()
     for (let count = 0; ; count++) {
-      if (count > chainMax) throw this.#tokens.error('function or expression too complex')
+      if (count > chainMax) throw aborted(chainTooLong)
       scope.addWaiting(waitingForCall)
       const { type, line } = this.#tokens.current
       const symbol = type === 'string' ? 'string' : this.#tokens.keyword()

@@ -22,6 +22,8 @@ export class LuaError {
   readonly value: Value
   /** Such as `user_script:1`. */
   readonly location: string
+  /** The calls were nested too deeply. */
+  isOverflow = false
 
   constructor(value: Value, location: string) {
     this.value = value

@@ -1,4 +1,5 @@
 import {
+  aborted,
   costs,
   type LuaError,
   type Machine,
@@ -9,7 +10,10 @@ import {
 } from '../lua/index.ts'
 
 export interface DecodeOptions {
+  /** The setting of the script, whose error it can catch. */
   readonly depthMax: number
+  /** Deeper nesting ends the script, whatever its setting. */
+  readonly levelMax: number
   /** `nan`, `inf`, hexadecimal numbers, and numbers with a `+` or a leading zero. */
   readonly takesInvalidNumbers: boolean
   /** The value of `null`. */
@@ -91,6 +95,7 @@ class Decoder {
       throw this.#machine.error(
         `Found too many nested data structures (${depth}) at character ${this.#position}`,
       )
+    if (depth > this.#options.levelMax) throw aborted('its JSON is nested too deeply')
     if (token === 'T_OBJ_BEGIN') return this.#object(depth)
     const list = this.#list(depth)
     list.metatable = this.#options.arrayMetatable

@@ -1,5 +1,6 @@
 import {
   type Arguments,
+  aborted,
   costs,
   formatGeneral,
   formatNumber,
@@ -109,7 +110,8 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
       if (args.values.length !== 1) throw args.wrong(1, 'expected 1 argument')
       const { decodeDepthMax, decodesInvalidNumbers: takesInvalidNumbers, marksArrays } = settings()
       return decodeJson(machine, args.string(1), {
-        depthMax: Math.min(levelMax, decodeDepthMax),
+        depthMax: decodeDepthMax,
+        levelMax,
         takesInvalidNumbers,
         missing,
         arrayMetatable: marksArrays ? arrayMetatable : undefined,
@@ -157,8 +159,9 @@ class Encoder {
     if (value === undefined || value === missing) return 'null'
     if (!(value instanceof Table))
       throw this.#machine.error(`Cannot serialise ${typeName(value)}: type not supported`)
-    if (level >= Math.min(levelMax, this.#settings.encodeDepthMax))
+    if (level >= this.#settings.encodeDepthMax)
       throw this.#machine.error(`Cannot serialise, excessive nesting (${level + 1})`)
+    if (level >= levelMax) throw aborted('its JSON is nested too deeply')
     const isMarked =
       value.metatable !== undefined && this.#machine.is(this.#machine.index(value.metatable, arrayMark, ''))
     const size = isMarked ? value.list.length : this.#listSize(value)

@@ -114,6 +114,8 @@ function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<strin
   } finally {
     globals.map = usual
     isLoading = false
+    // A function must end the same way whether or not its call had to load the library.
+    machine.hasOverflowed = false
   }
 }
 

@@ -1,5 +1,6 @@
 import {
   type Arguments,
+  aborted,
   costs,
   joinStrings,
   type Machine,
@@ -128,7 +129,7 @@ class Reader {
 
   read(level: number): Value {
     this.#machine.meter.spend(costs.conversion)
-    if (level > unpackLevelMax) throw this.#machine.error('Bad data format in input.')
+    if (level > unpackLevelMax) throw aborted('its MessagePack is nested too deeply')
     const type = this.#unsigned(1)
     if (type < 0x80) return type
     if (type >= 0xe0) return type - 0x100

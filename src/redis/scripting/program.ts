@@ -7,7 +7,15 @@
  */
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { LuaError, type LuaFunction, type Machine, type Result, Table, type Value } from '../lua/index.ts'
+import {
+  aborted,
+  LuaError,
+  type LuaFunction,
+  type Machine,
+  type Result,
+  Table,
+  type Value,
+} from '../lua/index.ts'
 import { errorMessage } from './redis-library.ts'
 import { replyFromValue } from './replies.ts'
 import { needsPause } from './script-limit.ts'
@@ -90,6 +98,8 @@ function replyOf(machine: Machine, run: ScriptRun, result: Result): Reply {
 
 function errorReplyOf(machine: Machine, name: string, error: unknown): Reply {
   if (!(error instanceof LuaError)) throw error
+  // A script can pass on an overflow that it has caught in any form, so each later error counts as that overflow.
+  if (error.isOverflow || machine.hasOverflowed) throw aborted('its calls are nested too deeply')
   const { value } = error
   const text = errorMessage(value) ?? `ERR ${value instanceof Table ? 'unknown error' : machine.show(value)}`
   return { error: `${text} script: ${name}, on @${error.location || machine.location}.` }

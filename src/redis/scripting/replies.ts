@@ -1,10 +1,11 @@
 import { assert } from '../../base/util/index.ts'
 import { formatDouble, ok, type Reply } from '../codec/index.ts'
-import { costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
-import { aborted } from './script-limit.ts'
+import { aborted, costs, type Machine, type Meter, Table, toInteger, type Value } from '../lua/index.ts'
 
 /** The nesting limit of tables in a reply. */
 const levelMax = 100
+/** About the nesting at which Redis puts an error into the reply. */
+const redisLevelMax = 8_000
 /** No client may have more unread replies. A table can hold one long string many times. */
 const replyBytesMax = 32 * 1024 * 1024
 /** An element's cost here and in the codec, and its least size on the wire. */
@@ -100,16 +101,19 @@ function tableWith(key: string, value: Value): Table {
 
 /** Converts a script's result to a reply. Errors: `LimitError`, also for a cyclic table. */
 export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Reply {
-  return new ReplyBuilder(meter, version).convert(result, 0)
+  return new ReplyBuilder(meter, result, version).convert(result, 0)
 }
 
 class ReplyBuilder {
   readonly #meter: Meter
   readonly #version: 2 | 3
+  readonly #result: Value
   #bytes = 0
+  #isEndless = false
 
-  constructor(meter: Meter, version: 2 | 3) {
+  constructor(meter: Meter, result: Value, version: 2 | 3) {
     this.#meter = meter
+    this.#result = result
     this.#version = version
   }
 
@@ -119,7 +123,7 @@ class ReplyBuilder {
     if (typeof value === 'number') return integerFrom(value)
     if (typeof value === 'boolean') return this.#version === 3 ? { boolean: value } : value ? 1 : null
     if (!(value instanceof Table)) return null
-    if (level > levelMax) return { error: 'ERR reached lua stack limit' }
+    if (level > levelMax) return this.#tooDeep()
     const special = value.map && this.#special(value, level)
     if (special !== undefined) return special
     const items: Reply[] = []
@@ -129,6 +133,13 @@ class ReplyBuilder {
       items.push(this.convert(item, level + 1))
     }
     return items
+  }
+
+  /** Returns the error of Redis if it would have one too, as for a table that contains itself. Errors: `LimitError`. */
+  #tooDeep(): Reply {
+    this.#isEndless ||= isEndless(this.#meter, this.#result)
+    if (!this.#isEndless) throw aborted('its reply is nested too deeply')
+    return { error: 'ERR reached lua stack limit' }
   }
 
   /** The reply of a table whose key names a type. */
@@ -177,4 +188,18 @@ function entriesOf(meter: Meter, table: Table): readonly (readonly Value[])[] {
   const next = table.entries(meter)
   for (let entry = next(); entry[0] !== undefined; entry = next()) entries.push(entry)
   return entries
+}
+
+/** Returns whether the tables of a reply are nested more deeply than Redis allows. */
+function isEndless(meter: Meter, result: Value): boolean {
+  let values: readonly Value[] = [result]
+  for (let level = 0; level < redisLevelMax && values.length > 0; level++) {
+    const tables = new Set(values.filter((value) => value instanceof Table))
+    values = [...tables].flatMap((table) => {
+      meter.spend(elementSteps * (1 + table.list.length))
+      const named = table.get('map') ?? table.get('set')
+      return named instanceof Table ? entriesOf(meter, named).flat() : table.list
+    })
+  }
+  return values.length > 0
 }

@@ -31,6 +31,71 @@ test('an aborted script has no effect, also if it catches errors', () => {
   assert.equal(run("return redis.call('dbsize')"), 0)
 })
 
+const recursion = 'local function f(n) return n == 0 and 0 or 1 + f(n - 1) end'
+
+test('a limit that Redis does not have undoes the script, also within pcall', () => {
+  const nested = (count: number): string => `local t = {} for i = 1, ${count} do t = {t} end`
+  for (const [source, reason] of [
+    ["string.rep('x', 4e7)", 'a string is too long'],
+    ["local s = ('x'):rep(2e7) s = s .. s", 'a string is too long'],
+    ["local s = ('x'):rep(2e7) table.concat({s, s})", 'a string is too long'],
+    [
+      'local function f(n, ...) if n > 0 then return f(n - 1, 1, 1, 1, 1, 1, ...) end end f(500, unpack({}, 1, 7900))',
+      'more than 10,000 arguments',
+    ],
+    ["string.find(('a'):rep(300), ('a?'):rep(300))", 'a pattern is too complex'],
+    ["tonumber(('0'):rep(3000))", 'a numeral has'],
+    ["loadstring('return 1' .. ('+1'):rep(2000))", 'in a row'],
+    ["cmsgpack.unpack(('\\145'):rep(300) .. '\\1')", 'MessagePack is nested'],
+    ["cjson.decode_max_depth(2000) cjson.decode(('['):rep(1500))", 'JSON is nested'],
+    [`cjson.encode_max_depth(2000) ${nested(1_500)} cjson.encode(t)`, 'JSON is nested'],
+  ] as const) {
+    const { run } = startScripts()
+    for (const body of [source, `pcall(function() ${source} end)`]) {
+      assert.match(
+        JSON.stringify(run(`${debit} ${body}`)),
+        new RegExp(`${reason}.*Nothing was changed`),
+        body,
+      )
+      assert.equal(run("return redis.call('dbsize')"), 0, body)
+    }
+  }
+})
+
+test('a script that fails after a stack overflow is undone', () => {
+  const { run } = startScripts()
+  for (const source of [
+    'f(5000)',
+    'assert(pcall(f, 5000))',
+    'coroutine.wrap(f)(5000)',
+    'local function g() coroutine.wrap(g)() end g()',
+  ]) {
+    assert.match(
+      JSON.stringify(run(`${debit} ${recursion} ${source}`)),
+      /calls are nested too deeply/,
+      source,
+    )
+    assert.equal(run("return redis.call('dbsize')"), 0, source)
+  }
+})
+
+test('a script that catches an endless recursion goes on, and the next script is not affected', () => {
+  const { run } = startScripts()
+  assert.equal(run(`${debit} ${recursion} return select(2, pcall(f, -1))`), 'user_script:1: stack overflow')
+  assert.match(JSON.stringify(run("redis.call('set', 'to', 1) error('own')")), /own script/)
+  assert.equal(run("return redis.call('dbsize')"), 2)
+})
+
+test('a deep reply undoes the script, unless it is endless and so has an error in Redis too', () => {
+  const { run } = startScripts()
+  const deep = run(`${debit} local t = {} for i = 1, 200 do t = {t} end return t`)
+  assert.match(JSON.stringify(deep), /reply is nested too deeply/)
+  assert.equal(run("return redis.call('dbsize')"), 0)
+  for (const cycle of ['t[1] = {} t[2] = t', 't.map = {a = t}'])
+    assert.match(JSON.stringify(run(`${debit} local t = {} ${cycle} return t`)), /reached lua stack limit/)
+  assert.equal(run("return redis.call('dbsize')"), 1)
+})
+
 test('a busy machine does not end a short script', () => {
   const { run } = startScripts({ monotonicMs: ticking(5_000) })
   assert.equal(run(`${debit} local x = 0 for i = 1, 1e6 do x = x + 1 end return x`), 1e6)

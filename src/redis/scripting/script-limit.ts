@@ -1,4 +1,4 @@
-import { LimitError } from '../lua/index.ts'
+import { aborted, type LimitError } from '../lua/index.ts'
 import type { MemoryUse } from './script-memory.ts'
 
 export interface Gauges {
@@ -202,8 +202,4 @@ export class ScriptLimit {
 
 function exceeds({ steps, ms }: Work, msMax: number): boolean {
   return steps > stepsMax && ms > msMax
-}
-
-export function aborted(reason: string): LimitError {
-  return new LimitError(`ERR The script was ended because ${reason}. Nothing was changed.`)
 }

@@ -1,10 +1,10 @@
 import { isSteps, present, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { isWriteRequest } from '../commands/index.ts'
-import { costs, type Meter } from '../lua/index.ts'
+import { aborted, costs, type Meter } from '../lua/index.ts'
 import { assertRepeated, History } from './history.ts'
 import type { JsonSettings } from './json-library.ts'
-import { aborted, type ScriptLimit } from './script-limit.ts'
+import type { ScriptLimit } from './script-limit.ts'
 import type { SystemKeys } from './system-keys.ts'
 
 /** The client that has sent a script, with access to the data. */

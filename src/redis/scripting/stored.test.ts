@@ -133,3 +133,15 @@ test('a library loses its variables while memory is short, because they could be
   shortage = { resource: 'memory', isRefused: true }
   assert.equal(one.call('count 0'), 1)
 })
+
+test('a function that exceeds the size of a string or the depth of calls is undone', () => {
+  const { one, system } = start()
+  one.load(`#!lua name=limits
+    local function f(n) return n == 0 and 0 or 1 + f(n - 1) end
+    redis.register_function('long', function() redis.call('set', 'w', 1) return ('x'):rep(4e7) end)
+    redis.register_function('deep', function() redis.call('set', 'w', 1) return f(5000) end)`)
+  for (const name of ['long', 'deep']) {
+    assert.match(errorOf(one.call(`${name} 0`)), /Nothing was changed/)
+    assert.equal(system('GET', 'w'), null)
+  }
+})

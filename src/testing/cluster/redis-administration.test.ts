@@ -77,3 +77,13 @@ test('to a client of a consistent database, the connections and records of all n
   assert.equal(await admin.run(`CLIENT KILL ID ${id}`), ':1')
   await worker.closed()
 })
+
+test('a script of a consistent database is rolled back if a string is too long or its calls are too deep', async (t) => {
+  const cluster = await startTestCluster({ nodes: 1 })
+  t.after(() => cluster.close())
+  const client = await connect(cluster.nodes[0] as TestNode)
+  for (const source of ["string.rep('x', 4e7)", 'local function f() f() end f()']) {
+    assert.match(await client.run(`EVAL "redis.call('set', 'w', 1) ${source}" 0`), /Nothing was changed/)
+    assert.equal(await client.run('EXISTS w'), ':0')
+  }
+})
