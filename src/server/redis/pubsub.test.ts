@@ -308,3 +308,13 @@ test('a data member subscribes through a restarted leader that has no address fo
   assert.deepEqual(await cluster.run(member, 'publish news a'), [1])
   await cluster.until(() => subscriber.messages.includes('a'), 'the message arrives')
 })
+
+test('GETEX with a time in the past deletes its key, which does not count as an expiry', async () => {
+  const story = await Story.begin()
+  const [, one, other] = story.roles()
+  await story.run(one, 'CONFIG SET notify-keyspace-events KA')
+  const subscriber = await story.client(other, 'SELECT 1', 'PSUBSCRIBE __keyspace@1__:*')
+  await story.in1(one, 'SET a 1', 'GETEX a PXAT 1')
+  await story.scheduler.run(500)
+  assert.deepEqual(await story.heard(subscriber), ['set', 'del'])
+})
