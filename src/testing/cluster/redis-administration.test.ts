@@ -78,6 +78,18 @@ test('to a client of a consistent database, the connections and records of all n
   await worker.closed()
 })
 
+test('MONITOR shows the SELECT of a transaction once', async (t) => {
+  const cluster = await startTestCluster({ nodes: 1 })
+  t.after(() => cluster.close())
+  const node = cluster.nodes[0] as TestNode
+  const [monitor, client] = [await connect(node), await connect(node)]
+  await monitor.run('MONITOR')
+  await client.run('MULTI', 'SELECT 2', 'EXEC', 'GET last')
+  const lines = await monitor.read('"last"\r\n')
+  assert.equal(lines.match(/"SELECT"/g)?.length, 1, lines)
+  assert.match(lines, /\[2 \S+\] "GET"/)
+})
+
 test('a script of a consistent database is rolled back if a string is too long or its calls are too deep', async (t) => {
   const cluster = await startTestCluster({ nodes: 1 })
   t.after(() => cluster.close())
