@@ -86,3 +86,10 @@ test('SCAN, KEYS and RANDOMKEY visit only the slots of a consistent database tha
     assert.ok(keysOf.mock.callCount() <= 2 * count + 10)
   }
 })
+
+test('a cursor has at most 64 bits', () => {
+  const member = new Member()
+  assert.deepEqual(member.reply('SCAN', '18446744073709551615'), ['0', []])
+  for (const request of [['SCAN'], ['HSCAN', 'h']])
+    assert.deepEqual(member.reply(...request, '18446744073709551616'), { error: 'ERR invalid cursor' })
+})

@@ -134,8 +134,9 @@ export function* fieldsFrom(
   }
 }
 
+/** Returns whether it is a number of 64 bits without a sign. Numerals of one length compare as their numbers do. */
 function isCursor(text: string): boolean {
-  return text === '0' || /^[0-9]{1,20}$/.test(text)
+  return text === '0' || (/^[0-9]{1,20}$/.test(text) && (text.length < 20 || text <= '18446744073709551615'))
 }
 
 const invalidCursor: Reply = { error: 'ERR invalid cursor' }
