@@ -149,12 +149,13 @@ test('a request after QUIT gets no reply, also if it is malformed', async (t) =>
   assert.equal(await client.closed(), '+PONG\r\n+OK\r\n')
 })
 
-test('a client that half-closes after its requests gets all replies', async (t) => {
+test('a client that half-closes gets all replies, up to a request that would have to wait', async (t) => {
   const open = await serveRedis(t)
   const client = await open()
-  client.send('SET a 1\r\nBLPOP none 0\r\nBLPOP none 0\r\nINCR a\r\n')
+  client.send('RPUSH list a\r\nBLPOP list 0\r\nGET none\r\nBLPOP list 0\r\nINCR a\r\n')
   client.end()
-  assert.equal((await client.closed()).replaceAll('\r\n', ' '), '+OK *-1 *-1 :2 ')
+  assert.equal((await client.closed()).replaceAll('\r\n', ' '), ':1 *2 $4 list $1 a $-1 ')
+  assert.equal(await (await open()).run('GET a'), '$-1')
 })
 
 test('a client may send a long pipeline before it reads the first reply, as far as memory is spare', async (t) => {
