@@ -210,6 +210,23 @@ test('a revocation and a grant hold at a late member when they are acknowledged,
   }
 })
 
+test('a request that is under way gets no reply if its permission has ended meanwhile', async () => {
+  const story = await Story.secured(3)
+  const { cluster, follower } = story
+  const connection = await story.alice(follower, 1)
+  assert.deepEqual(await story.send(connection, 'SET app/x 1'), [ok])
+  const replyDuring = async (change: readonly [string, Uint8Array]): Promise<unknown> => {
+    await story.send(connection, 'GET app/x')
+    for (const { name } of cluster.nodes) cluster.network.clog(follower.name, name, 400)
+    const reply = connection.call(['INCR', 'app/x'], 5_000).catch(() => 'closed')
+    await cluster.pass(10)
+    await story.change(change)
+    return await cluster.scheduler.complete(reply)
+  }
+  assert.equal(await replyDuring(['RoleAdd', codec.encodeAuthNameRequest({ name: 'other' })]), 2)
+  assert.equal(await replyDuring(changes.revoke), 'closed')
+})
+
 for (const name of ['deleteUser', 'deleteRole', 'password', 'readOnly'] as const) {
   test(`after ${name}, a data node that is cut off accepts no write of that user`, async () => {
     const story = await Story.secured(1, 1)
