@@ -174,9 +174,10 @@ export class CrdtKeyspace implements Keyspace {
   }
 
   showString(key: string, out: ReplySink): TypeName | undefined {
-    const type = this.typeOf(key)
-    showTextOrNothing(type === 'string' ? this.string(key) : undefined, out)
-    return type
+    this.uses.touch(key, true)
+    const found = this.#live(key)
+    showTextOrNothing(found?.type === 'string' ? found.string : undefined, out)
+    return found?.type
   }
 
   string(key: string): string | undefined {

@@ -339,6 +339,8 @@ export class CrdtMap {
       const { keys, last } = this.#pageOf(slot, after, isWanted)
       yield keys
       if (last === undefined) return
+      // A full page was a step's work, however few of its keys are wanted. An empty page makes each caller yield.
+      yield []
       after = last
     }
   }
