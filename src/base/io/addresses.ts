@@ -1,6 +1,6 @@
 import type { Address } from './network.ts'
 
-/** The address for clients of a listener. An advertised port 0 stands for that of the listener. */
+/** Returns the address that clients should use for a listener. An advertised port 0 stands for the listener's own port. */
 export function advertisedAs(listening: Address, advertised: Address | undefined): Address {
   return advertised === undefined ? listening : { ...advertised, port: advertised.port || listening.port }
 }

@@ -13,13 +13,13 @@ interface BackoffOptions {
   readonly time: Time
   /** Returns a number in [0, 1). A policy with jitter needs it. */
   readonly random?: () => number
-  /** On the monotonic clock. */
+  /** The time on the monotonic clock at which the caller gives up; see `isLate`. */
   readonly deadlineMs?: number
   /** Ends a wait early. */
   readonly signal?: AbortSignal
 }
 
-/** More would overflow, and a first delay of 0 would then give NaN. */
+/** More doublings would overflow to infinity, and a first delay of 0 would then give NaN. */
 const doublingsMax = 64
 
 /** Returns the delay that follows `earlierCount` others. `random` is in [0, 1); without it, there is no jitter. */
@@ -41,7 +41,7 @@ export class Backoff {
     this.#options = options
   }
 
-  /** The next wait may last until the deadline, so the caller should give up now. */
+  /** Whether the next wait may last until the deadline, so that the caller should give up instead. */
   get isLate(): boolean {
     const { time, deadlineMs = Number.POSITIVE_INFINITY } = this.#options
     return time.monotonicMs() + backoffMs(this.#policy, this.#waitCount, 1) >= deadlineMs

@@ -1,4 +1,6 @@
-/** A protocol that asks before it adds data. etcd writes do not ask: the budget reserves room for them, and tells their quota. */
+/**
+ * A protocol that asks the budget before it adds data. etcd does not ask: the budget reserves room for it, and sets its quota.
+ */
 export type Writer = 'redis' | 'kafka'
 
 /** Why a write must wait or fail. */
@@ -10,7 +12,7 @@ export interface Shortage {
 
 /** Asks the caches of a node to evict a part of their data. */
 export interface EvictionRequest {
-  /** From 0 to 1. */
+  /** The fraction of its data that each cache should evict, from 0 to 1. */
   readonly share: number
 }
 
@@ -19,37 +21,45 @@ export interface EvictionRequest {
  * Every method is cheap enough for each request.
  */
 export interface NodeBudget {
-  /** Ask before a write that can add data; undefined: there is room. Reads, deletes and heartbeats do not ask. */
+  /**
+   * Returns what is short, or undefined if there is room. Call it before a write that can add data, but not before reads, deletes
+   * and heartbeats.
+   */
   shortage(writer: Writer): Shortage | undefined
   /**
-   * The limit for one kind of buffer that clients can grow, such as the unread replies of all Redis clients. It is `usualBytes`
-   * on a large node, and less on a small one or while memory is short. Ask at each check: the result changes.
+   * Returns the limit for one kind of buffer that clients can grow, such as the unread replies of all Redis clients. It is
+   * `usualBytes` on a large node, and less on a small one or while memory is short. Ask at each check: the result changes.
    */
   bufferBytesMax(usualBytes: number): number
   /** The memory limit of the whole node. */
   readonly memoryBytesMax: number
   /** The most connections that one protocol may have, because the log needs file descriptors too. Default: no limit. */
   readonly connectionCountMax?: number
-  /** What may be used before producers or Redis clients are refused. Undefined: the disk does not tell. */
+  /** Returns the bytes that may still be used before Kafka or Redis writes are refused. `diskBytes` is undefined if unknown. */
   spare?(): { readonly diskBytes: number | undefined; readonly memoryBytes: number }
-  /** What the node may still write, with the reserve. Undefined: the disk does not tell. */
+  /**
+   * Returns the bytes that the node may still write to its disk, including the reserve. Undefined if the free space is unknown.
+   */
   freeDiskBytes?(): number | undefined
-  /** As `spare`, for data that may become objects on the V8 heap. */
+  /** Like `spare().memoryBytes`, for data that may become objects on the V8 heap. */
   spareHeapBytes?(): number
-  /** The latest one, while memory is short. Each is a new object, and a cache follows it once. */
+  /** Returns the latest eviction request while memory is short. Each request is a new object, and a cache obeys it once. */
   evictionRequest?(): EvictionRequest | undefined
-  /** More data could end the process. A node then also refuses what other nodes have accepted, if it can get that later. */
+  /**
+   * Whether more data could end the process. The node then also refuses data that other nodes have accepted, if it can fetch that
+   * data later.
+   */
   isMemoryExhausted?(): boolean
-  /** Call it before work in steps that may take much memory for a while. */
+  /** Starts to watch the memory of one piece of work. Call it before work in steps that may take much memory for a while. */
   watchWork?(): WorkWatch
-  /** So much memory has just become garbage. It is collected soon, so that it refuses no writes. */
+  /** Reports that `bytes` of memory have just become garbage. They are collected soon, so that no write is refused for them. */
   collectGarbage?(bytes: number): void
 }
 
 export interface WorkWatch {
-  /** The work has taken so much memory that more could end the process. */
+  /** Whether the work has taken so much memory that more could end the process. */
   isTooLarge(): boolean
-  /** What the work has held is garbage now, and no reason to evict. */
+  /** Ends the watch. The memory that the work has held counts as garbage from here on, so it causes no eviction. */
   end(): void
 }
 

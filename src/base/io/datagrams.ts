@@ -9,7 +9,7 @@ export interface Datagrams {
 }
 
 export interface DatagramSocket {
-  /** Its host is an IP address. */
+  /** Where the socket listens. The host is an IP address. */
   readonly address: Address
   /** `to` must have an IP address. What cannot be sent is lost. */
   send(bytes: Uint8Array, to: Address): void

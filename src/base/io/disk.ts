@@ -12,7 +12,7 @@
  * Paths are absolute or relative to the working directory, with "/" between parts.
  */
 export interface Disk {
-  /** Its files take the memory of this process. */
+  /** Set if the files of this disk take memory of this process. */
   readonly isInMemory?: true
   /** Opens for reading and writing. With `create`, an existing file is refused with `file-exists`. */
   open(path: string, options: OpenOptions): Promise<DiskFile>

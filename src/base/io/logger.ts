@@ -15,8 +15,8 @@ const repeatMs = 600_000
 const recentLinesMax = 256
 
 /**
- * Passes lines on to `logger`. A line that was written in the last ten minutes gets the level `debug`. It counts as the same with
- * another port at the end of a field, because each connection of a peer has its own.
+ * Returns a logger that passes lines on to `logger`, but lowers a line to `debug` if it was written in the last ten minutes. A
+ * port at the end of a field is ignored in the comparison, because each connection of a peer has another port.
  */
 export function withoutRepeats(logger: Logger, time: Pick<Time, 'monotonicMs'>): Logger {
   const recent = new Map<string, number>()

@@ -1,7 +1,7 @@
 /**
  * Fault injection points. Each one is a place in the product where a rare but legal event can happen: a batch is cut
  * short, a message is lost, a queue is full. The code asks `maybe?.(place)` there. In production there is no such
- * function. That of the simulator sometimes returns true, so the rest of the product meets in seconds what happens once
+ * function. The simulator's function sometimes returns true, so the rest of the product meets in seconds what happens once
  * a year in production.
  *
  * The event must be legal at any moment. No guarantee may depend on the result.

@@ -23,7 +23,7 @@ export type Address = {
   readonly socketPath?: string
   /** The connection uses TLS. The simulated network has none and ignores this. */
   readonly isSecure?: true
-  /** A listener accepts connections with and without TLS. */
+  /** A listener at this address accepts connections with and without TLS. */
   readonly isTlsOptional?: true
   /** With TLS: the host that the certificate of the other side must be valid for. Default: `host`. */
   readonly certificateHost?: string
@@ -44,11 +44,11 @@ export interface Connection {
   /** Must be called once, right after the connection is received. Incoming data waits until then. */
   setHandlers(handlers: ConnectionHandlers): void
   /**
-   * Queues bytes, which must not change afterwards. False: the buffer is over its limit, so wait for `onDrain`. The connection
-   * takes ownership of `unused`, and frees it when these bytes and all before them are sent.
+   * Queues bytes, which must not change afterwards. Returns false if the buffer is over its limit: wait for `onDrain` then. The
+   * connection takes ownership of the buffers in `unused`, and frees them when these bytes and all before them are sent.
    */
   write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean
-  /** The same for a Latin-1 string. It saves a buffer for each short string, which may be held until the end of the turn. */
+  /** Like `write`, for a Latin-1 string. A short string needs no buffer of its own, and may be held until the end of the turn. */
   writeLatin1?(text: string): boolean
   /** Bytes queued and not yet accepted by the network. */
   readonly bufferedBytes: number
@@ -66,17 +66,20 @@ export interface Connection {
 export interface ConnectionHandlers {
   /** The receiver owns the bytes and may keep them, unless it `borrowsData`. */
   onData(bytes: Uint8Array): void
-  /** `onData` neither keeps nor frees its bytes, so the next read may overwrite them. That saves an allocation for each. */
+  /**
+   * Promises that `onData` neither keeps nor frees its bytes, so the next read may overwrite them. That saves an allocation for
+   * each read.
+   */
   readonly borrowsData?: true
   /**
-   * With `borrowsData`: `onData` may wait until the other sockets of the turn are read, and so follow `pauseReading` or
-   * `destroy`. It still comes before the next turn, and before the end or close of any connection.
+   * With `borrowsData`: allows `onData` to be delayed until the other ready sockets are read, so it may still be called after
+   * `pauseReading` or `destroy`. It comes before the next turn, and before the end or close of any connection.
    */
   readonly gathersReads?: true
   onDrain(): void
   /**
-   * The other side sends nothing more, and may still read. Call `end` when everything is sent; after a few seconds the connection
-   * closes anyway. Without this handler, it ends at once.
+   * Called when the other side sends nothing more, and may still read. Call `end` when everything is sent; after a few seconds
+   * the connection closes anyway. Without this handler, it ends at once.
    */
   onEnd?(): void
   /** Called exactly once, as the last event. `reason` is for logs. */

@@ -9,22 +9,25 @@ import { QuorateError } from '../util/index.ts'
  * credential.
  */
 export interface ObjectStore {
-  /** Without a slash at the end. */
+  /** The URL of the bucket and the prefix, without a slash at the end. */
   readonly url: string
   /** Reads a small object at once. Undefined if it is missing. Error `data-damaged`: it is larger than `bytesMax`. */
   get(key: string, bytesMax: number): Promise<VersionedObject | undefined>
   /**
-   * Compare-and-swap: writes if the object has the version `expected`, or with undefined if it is missing. False can also mean
-   * that a retry has met the result of its own first attempt.
+   * Compare-and-swap: writes if the object has the version `expected`, or if it is missing and `expected` is undefined. Resolves
+   * with whether it wrote. False can also mean that the first attempt wrote, and a retry then found the new version.
    */
   putIf(key: string, bytes: Uint8Array, expected: string | undefined): Promise<boolean>
-  /** Writes an object of unknown size, with bounded memory. The key must be new, so that its object proves success. */
+  /**
+   * Writes an object of unknown size, with bounded memory. The key must be new, so that an object there proves that the upload
+   * succeeded.
+   */
   upload(key: string): ObjectUpload
   /** Reads an object that never changes, or a part of it, with bounded memory. Error: `file-not-found`. */
   download(key: string, range?: ByteRange): AsyncGenerator<Uint8Array, void, void>
   /** The objects whose keys begin with `prefix`, in ascending order. With `after`, only those with larger keys. */
   list(prefix: string, after?: string): AsyncIterable<ListedObject>
-  /** At most `removedKeysMax` at once. A missing object is no error. */
+  /** Removes at most `removedKeysMax` objects. A missing object is no error. */
   remove(...keys: readonly string[]): Promise<void>
 }
 
@@ -36,11 +39,11 @@ export interface ByteRange {
 
 export const wholeRange: ByteRange = { start: 0, end: Number.POSITIVE_INFINITY }
 
-/** Some servers tell only the key. */
+/** An object in a listing. Some servers report only the key, so the other fields can be undefined. */
 export interface ListedObject {
   readonly key: string
   readonly bytes: number | undefined
-  /** It changes with the content. Only lists have it in this form. */
+  /** A value that changes with the content. Compare it only with tags from listings, not with a `version`. */
   readonly tag: string | undefined
   /** When it was last written, by the clock of the store. S3 tells whole seconds. */
   readonly modifiedMs: number | undefined
@@ -51,7 +54,7 @@ export interface VersionedObject {
   readonly version: string
 }
 
-/** Await each call before the next. */
+/** An upload in progress. Await each call before the next. */
 export interface ObjectUpload {
   /** Waits while the store is behind. `bytes` must not change afterwards. Error: `request-too-large`. */
   write(bytes: Uint8Array): Promise<void>
@@ -61,17 +64,17 @@ export interface ObjectUpload {
 }
 
 export interface StoreLocation {
-  /** In its normal form. */
+  /** The URL in its normal form, without a slash at the end. */
   readonly url: string
-  /** Empty for a directory. */
+  /** The name of the bucket. Empty for a `file:` URL. */
   readonly bucket: string
-  /** Empty, or with a slash at the end. For a directory, its path. */
+  /** What all keys begin with: empty, or with a slash at the end. For a `file:` URL, the path of the directory. */
   readonly prefix: string
 }
 
-/** As many as S3's DeleteObjects takes. */
+/** The most keys that S3's DeleteObjects takes. */
 export const removedKeysMax = 1_000
-/** Leaves room in the 1,024 bytes of an S3 key. */
+/** S3 keys have at most 1,024 bytes. This limit leaves room for the names below the prefix. */
 const urlLengthMax = 500
 
 /** Whether `text` is meant as a URL instead of a path. */
@@ -79,7 +82,7 @@ export function isStoreUrl(text: string): boolean {
   return /^[a-z][a-z\d+]+:\/\//i.test(text)
 }
 
-/** Error `address-invalid`. It does not repeat the text, which may contain a secret. */
+/** Parses an `s3:` or `file:` URL. Error `address-invalid`, whose message omits the text, because that may contain a secret. */
 export function parseStoreUrl(text: string): StoreLocation {
   if (/[@?]/.test(text))
     throw invalid('cannot have credentials or options: set AWS_ACCESS_KEY_ID, AWS_ENDPOINT_URL and the like')

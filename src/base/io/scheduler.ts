@@ -4,8 +4,8 @@ import type { Time } from './time.ts'
 export type Protocol = 'etcd' | 'kafka' | 'redis'
 
 /**
- * A slice is at least this part of the time that its turn took to come. Otherwise a node would fall behind its log beside work
- * that nothing schedules, such as the program that embeds it.
+ * A slice lasts at least this fraction of the time that the scheduler waited for the turn. Otherwise a node would fall behind its
+ * log when unscheduled work, such as the program that embeds it, takes most of the event loop.
  */
 const partOfWait = 1 / 8
 const sliceMsMax = 10
@@ -13,7 +13,7 @@ const sliceMsMax = 10
 /**
  * Divides the turns of one event loop (docs/internals/design/limits.md#the-event-loop).
  *
- * 1. Timers, peer messages and lease renewals do not ask it, so they wait for one turn at most.
+ * 1. Timers, peer messages and lease renewals bypass the scheduler, so they wait for one turn at most.
  * 2. Each protocol has a `Share` for its requests and for applying its entries.
  * 3. One piece of bulk work follows.
  */
@@ -76,7 +76,10 @@ export class Scheduler implements Record<Protocol, Share> {
 
 const schedulers = new WeakMap<Time, Scheduler>()
 
-/** All parts of a node use the same `Time`, so they find the same scheduler. That holds for simulated time too. */
+/**
+ * Returns the scheduler that belongs to `time`. All parts of a node use the same `Time`, also in the simulator, so they share one
+ * scheduler.
+ */
 export function schedulerOf(time: Time): Scheduler {
   let scheduler = schedulers.get(time)
   if (scheduler === undefined) {

@@ -1,25 +1,28 @@
 import type { Time, Timer } from './time.ts'
 
-/** The slice of a protocol while the clients of the others are idle. It only has to let timers and peers through. */
+/** The slice of a protocol while the clients of the others are idle. It ends only to let timers and peer messages run. */
 export const wholeSliceMs = 2
-/** The slice beside an active protocol, whose clients wait one turn for a read and about four for a write. */
+/** The slice while another protocol is active. That protocol's clients wait one turn for a read and about four for a write. */
 const contendedSliceMs = 1
-/** The part of a contended slice for committed entries. Requests get what these leave, so slow applying holds back new writes. */
+/**
+ * The fraction of a contended slice in which committed entries may be applied. Requests get the rest, so slow applying holds back
+ * new writes.
+ */
 const applyPart = 0.75
-/** A protocol is active for so long after a request. */
+/** A protocol counts as active for this long after a request. */
 const activeMs = 20
-/** The most that later slices pay for work that has overrun its own. */
+/** The most time that is deducted from the next slice when work has overrun its slice. */
 const debtMsMax = 25
 const restMsMax = 400
 
-/** It reports its time with `Share.spend`, and must not throw. */
+/** Work that waits for a slice. It reports its time with `Share.spend`, and must not throw. */
 export type Task = () => void
 
 interface ShareOptions {
   readonly time: Time
   /** Asks for a call of `beginTurn`. */
   requestTurn(): void
-  /** The other shares have to hear of a request. */
+  /** Tells the other shares that this protocol has received a request. */
   requested(nowMs: number): void
 }
 
@@ -31,7 +34,9 @@ export class Share {
   readonly #waiting = new Set<Task>()
   #contendedUntilMs: number = Number.NEGATIVE_INFINITY
   #sliceMsMin = 0
-  /** A slice lasts over several turns until it is used up, so light work never pays for a turn. */
+  /**
+   * The time used of the current slice. A slice lasts over several turns until it is used up, so light work never has to yield.
+   */
   #spentMs = 0
   #appliedMs = 0
   #rest: Timer | undefined
@@ -44,22 +49,22 @@ export class Share {
     return Math.max(this.isContended ? contendedSliceMs : wholeSliceMs, this.#sliceMsMin)
   }
 
-  /** What requests may still take in this turn. */
+  /** The time that requests may still take in this turn. */
   get leftMs(): number {
     return this.#rest === undefined ? this.sliceMs - this.#spentMs : 0
   }
 
-  /** What committed entries may still take in this turn. Requests do not lower it. */
+  /** The time that applying committed entries may still take in this turn. Requests do not lower it. */
   get applyLeftMs(): number {
     return this.sliceMs * (this.isContended ? applyPart : 1) - this.#appliedMs
   }
 
-  /** A new request has to `wait`, so that another protocol gets its time. */
+  /** Whether a new request has to `wait`, so that another protocol gets its time. */
   get isHoldingBack(): boolean {
     return this.isContended && (this.#waiting.size > 0 || this.leftMs <= 0)
   }
 
-  /** A client of this protocol has sent a request. */
+  /** Records that a client of this protocol has sent a request. */
   noteRequest(nowMs: number): void {
     this.isContended = nowMs < this.#contendedUntilMs
     this.#options.requested(nowMs)
@@ -71,15 +76,15 @@ export class Share {
   }
 
   /**
-   * Like `spend`, for work that may be unable to pause, such as a script. After a long one, the protocol rests for half its time.
-   * Empty turns would pass too fast: a heartbeat or a lease needs the responses of other members.
+   * Like `spend`, for work that may be unable to pause, such as a script. After long work, the protocol rests for half as long as
+   * the work took. Yielding a few turns would be too short: a heartbeat or a lease needs the responses of other members.
    */
   spendOrRest(ms: number): void {
     if (ms > debtMsMax) this.restFor(Math.min(ms / 2, restMsMax))
     else this.spend(ms)
   }
 
-  /** No task runs for so long. */
+  /** Runs no task of this protocol for `ms`. */
   restFor(ms: number): void {
     this.#rest?.cancel()
     this.#rest = this.#options.time.startTimer(ms, () => {
@@ -97,7 +102,7 @@ export class Share {
     if (this.needsTurn) this.#options.requestTurn()
   }
 
-  /** Runs the task in a later turn that has time left, after the tasks that wait. One that waits already keeps its place. */
+  /** Runs the task in a later turn that has time left, after the tasks that wait. A task that waits already keeps its place. */
   wait(task: Task): void {
     this.#waiting.add(task)
     if (this.needsTurn) this.#options.requestTurn()
@@ -105,7 +110,7 @@ export class Share {
 
   // ---- for the scheduler --------------------------------------------------------------------------------------
 
-  /** A client of another protocol has sent a request. */
+  /** Records that a client of another protocol has sent a request. */
   contend(nowMs: number): void {
     this.isContended = true
     this.#contendedUntilMs = Math.max(this.#contendedUntilMs, nowMs + activeMs)

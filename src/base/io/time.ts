@@ -13,9 +13,12 @@ export interface Time {
    * the order of their calls.
    */
   yieldBulkTurn(): Promise<void>
-  /** For a clock that stands still during work: what the scheduler counts for each piece of it. */
+  /**
+   * The least time that the scheduler counts for a piece of work. A simulated clock needs it, because it stands still during
+   * work.
+   */
   readonly workMsMin?: number
-  /** Only in a test cluster and its clients. */
+  /** Set only in a test cluster and its clients. */
   readonly testClock?: TestClock
 }
 
@@ -25,15 +28,21 @@ export interface TestClock {
   readonly offsetMs: number
   /** Aborted after the next step. */
   readonly moved: AbortSignal
-  /** No step begins before the follower has caught up. Returns the function that ends this. */
+  /**
+   * Registers a follower: the clock makes no step before the follower has done its due work. Returns the function that
+   * unregisters it.
+   */
   follow(follower: ClockFollower): () => void
 }
 
 /** A part of a program that has work at certain times of the wall clock. */
 export interface ClockFollower {
-  /** Grows with each piece of work that it begins, which may make work for another follower. */
+  /** How many pieces of work the follower has begun. Each of them may make work for another follower. */
   readonly begunCount: number
-  /** Resolves with what it has still to do by now, in words, or else with the time of its next work. That may be infinite. */
+  /**
+   * Resolves with a description of the due work that is unfinished, or else with the time of the next work, which may be
+   * infinite.
+   */
   look(): Promise<{ readonly busy: string } | { readonly nextMs: number }>
 }
 
@@ -55,7 +64,7 @@ export function sleep(time: Time, delayMs: number, ...signals: readonly AbortSig
   })
 }
 
-/** The wall clock may jump, so a long wait for it looks again. */
+/** The wall clock may jump, so a wait for it ends after this time, and the caller reads the clock again. */
 const wallWaitMsMax = 60_000
 
 /** Like `sleep`, until a time of the wall clock. It can also resolve earlier, so the caller has to look at the clock again. */

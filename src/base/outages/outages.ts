@@ -1,6 +1,6 @@
 import type { Time } from '../io/index.ts'
 
-/** A tick that is so late shows that the process has not run. */
+/** A tick that is at least this late shows a stall: the process has not run. */
 export const stallMsMin = 250
 /** The input that has piled up during a stall is read within this time. */
 const backlogMsMax = 500
@@ -10,32 +10,38 @@ const noticeMs = 2_000
 const retransmissionMsMax = 120_000
 
 /**
- * The times at which this node was out of touch: its process did not run, or it was cut off from the majority of a group. Input
- * from such a time may be much older than it looks. Times are monotonic.
+ * The times at which this node was out of touch: its process did not run (a _stall_), or it was cut off from the majority of a
+ * group. Input from such a time may be much older than it looks. A _freeze_ is a stall in which the machine received no packets
+ * either. Times are monotonic.
  */
 export class Outages {
-  /** This node has no peer, so its clients have nowhere else to write. */
+  /** Whether this node has no peer, so that its clients have nowhere else to write. */
   isAlone = true
-  /** When this node last noticed that it was cut off. After a freeze it lies ahead, at the end of the backlog. */
+  /**
+   * When this node last noticed that it was cut off. After a freeze it is in the future: when the backlog will have been read.
+   */
   cutOffAtMs: number = Number.NEGATIVE_INFINITY
-  /** The same, unless it followed a stall, in which peers give up their connections. */
+  /**
+   * Like `cutOffAtMs`, but ignores a cut-off right after a stall: peers close their connections to a stalled node, which is no
+   * partition.
+   */
   #partitionedAtMs = Number.NEGATIVE_INFINITY
-  /** Connections and calls whose delayed requests were dropped. */
+  /** The number of connections and calls whose delayed requests were dropped. */
   abandonedCount = 0
   /** Pending while it is unknown whether the last stall was a freeze. */
   stallJudged: Promise<void> | undefined
   #tickDueMs = Number.POSITIVE_INFINITY
   #resumedMs = Number.NEGATIVE_INFINITY
-  /** When the first of the stalls that have followed each other until `#resumedMs` held up a tick. */
+  /** When the latest series of stalls began to hold up a tick. The series ended at `#resumedMs`. */
   #stalledAtMs = Number.NEGATIVE_INFINITY
-  /** The longest of the stalls that have followed each other until `#resumedMs`. */
+  /** The length of the longest stall in that series. */
   #stallMs = 0
   /** The groups from which this node is cut off. */
   #lostGroups: readonly number[] = []
   /** Until then, TCP may deliver what clients sent during the last partition. */
   #retransmittedByMs = Number.NEGATIVE_INFINITY
 
-  /** The node's timer has fired, and is due again after `intervalMs`. Returns how late it was. */
+  /** Records that the node's timer has fired and is due again after `intervalMs`. Returns how late it was. */
   ticked(nowMs: number, intervalMs: number): number {
     const lateMs = nowMs - this.#tickDueMs
     if (lateMs >= stallMsMin) {
@@ -47,7 +53,7 @@ export class Outages {
     return lateMs
   }
 
-  /** `groups`: those whose majority does not respond now. */
+  /** Records the `groups` whose majority does not respond at present. */
   reportCutOff(nowMs: number, groups: readonly number[]): void {
     if (groups.some((group) => !this.#lostGroups.includes(group))) {
       this.cutOffAtMs = Math.max(this.cutOffAtMs, nowMs)
@@ -57,25 +63,29 @@ export class Outages {
     if (groups.length > 0) this.#expectRetransmissions(nowMs, nowMs - this.cutOffAtMs + noticeMs)
   }
 
-  /** The machine has received nothing during a stall of this length. Its backlog does not show that a client is still there. */
+  /**
+   * Records a stall in which the machine received nothing. Input from its backlog does not prove that a client is still there.
+   */
   reportFreeze(nowMs: number, stallMs: number): void {
     this.cutOffAtMs = nowMs + backlogMsMax
     this.#partitionedAtMs = this.cutOffAtMs
     this.#expectRetransmissions(nowMs, stallMs)
   }
 
-  /** The next retransmission follows at most as long after a partition as that has lasted. */
+  /** TCP doubles its pauses, so after a partition the next retransmission comes within the time that the partition lasted. */
   #expectRetransmissions(nowMs: number, lastedMs: number): void {
     const byMs = nowMs + Math.min(lastedMs, retransmissionMsMax)
     this.#retransmittedByMs = Math.max(this.#retransmittedByMs, byMs)
   }
 
-  /** After a stall, input may be read before the timer fires. */
+  /**
+   * Whether a stall has just ended. An overdue tick counts too, because after a stall input may be read before the timer fires.
+   */
   hasJustStalled(nowMs: number): boolean {
     return nowMs - this.#tickDueMs >= stallMsMin || nowMs - this.#resumedMs < backlogMsMax
   }
 
-  /** Input that is read now may have waited in its socket since then. */
+  /** Returns the time since which input that is read now may have waited in its socket. */
   unreadSinceMs(nowMs: number): number {
     return nowMs - this.#resumedMs < backlogMsMax ? this.#stalledAtMs : Math.min(nowMs, this.#tickDueMs)
   }
@@ -102,7 +112,7 @@ export class Outages {
 
 const all = new WeakMap<Time, Outages>()
 
-/** All parts of a node use the same `Time`, so they find the same outages. */
+/** Returns the outages that belong to `time`. All parts of a node use the same `Time`, so they share one object. */
 export function outagesOf(time: Time): Outages {
   let outages = all.get(time)
   if (outages === undefined) {

@@ -15,22 +15,25 @@ export type Verdict = 'start' | 'wait' | 'left' | 'unseen'
 export interface Caller {
   /** It has closed its side of the connection, or cancelled the call. */
   hasLeft(): boolean
-  /** Bytes that were read wait for their turn, and may cancel the call. Default: never. */
+  /** Whether bytes were read but not yet parsed. They may cancel the call. Default: never. */
   hasUnparsedInput?(): boolean
-  /** Only of a connection that carries calls. */
+  /** Set only if the connection carries calls that each have a guard, as with HTTP and gRPC. */
   readonly history?: CallHistory | undefined
 }
 
-/** What the guards of the calls on one connection tell each other. */
+/** The state that the guards of all calls on one connection share. */
 export interface CallHistory {
-  /** When the last of them arrived, or else the connection. */
+  /** When the last call arrived. Before the first call, when the connection was accepted. */
   calledMs: number
   retransmittedByMs: number
 }
 
-/** A client may give up on a write that has waited so long. */
+/** A write that has waited this long counts as delayed, because its client may have given up on it. */
 export const delayMsMin = 500
-/** After a partition, TCP retransmits one segment. The others and the close follow its acknowledgement, which may be delayed. */
+/**
+ * How long to wait for the rest of a client's input after a partition. TCP first retransmits one segment. The other segments and
+ * the close follow its acknowledgement, which may be delayed.
+ */
 const retransmissionMs = 300
 
 /**
@@ -42,23 +45,24 @@ const retransmissionMs = 300
  * 3. It does not start if this node was cut off after it last heard the client, because the close may not have arrived.
  *
  * A write is delayed if it is retried, if it has waited for `delayMsMin`, or if an outage may have held it in the network. The
- * wait does not count if its client has closed without waiting itself. A leader that knows more may still run a late write.
+ * wait does not count if the client closed right after sending. A leader may still run a late write that can undo nothing; see
+ * `lateSinceMs`.
  */
 export class WriteGuard {
   readonly #time: Time
   readonly #outages: Outages
   readonly #caller: Caller
   #heardMs: number
-  /** The oldest open request of a connection was sent then, or later. */
+  /** The earliest time at which the oldest unfinished request of the connection can have been sent. */
   #sentMs = Number.NEGATIVE_INFINITY
-  /** The client has closed before it had a reason to give up. */
+  /** Whether the client closed right after sending, so that its close does not mean that it gave up. */
   #isFinished = false
-  /** When the client's work last moved on. */
+  /** When the client's requests last made progress. */
   #advancedMs: number
-  /** Of a delayed write: whether the input since the delay was read. */
+  /** Whether the input that arrived during the delay was read. Undefined while the write is not delayed. */
   #input: 'unread' | 'reading' | 'read' | undefined
   #reading: Promise<void> | undefined
-  /** By then, all that the client has sent into the last partition has arrived. */
+  /** By this time, everything that the client sent during the last partition has arrived. */
   #retransmittedByMs = Number.NEGATIVE_INFINITY
   /** Whether the next drop counts in the metric. */
   #isCounted = true
@@ -71,15 +75,15 @@ export class WriteGuard {
     this.#advancedMs = this.#heardMs
   }
 
-  /** For a connection that has just been accepted. */
+  /** Returns the guard for a connection that has just been accepted. */
   static ofConnection(time: Time, hasLeft: () => boolean): WriteGuard {
     const guard = new WriteGuard(time, { hasLeft })
-    // It has no part in the backlog of a freeze, which may still be read.
+    // A new connection is not part of the backlog of a freeze, although that backlog may still be being read.
     guard.#heardMs = Math.max(guard.#heardMs, guard.#outages.cutOffAtMs)
     return guard
   }
 
-  /** For a call that was read `ageMs` ago. */
+  /** Returns the guard for a call that was read `ageMs` ago. */
   static ofCall(time: Time, caller: Caller, ageMs = 0): WriteGuard {
     const guard = new WriteGuard(time, caller)
     const [outages, nowMs] = [guard.#outages, guard.#heardMs]
@@ -97,7 +101,7 @@ export class WriteGuard {
     return guard
   }
 
-  /** For a call from this process, whose end no partition can hide. */
+  /** Returns the guard for a call from this process. No partition can hide that such a caller has left. */
   static ofLocalCall(time: Time, hasLeft: () => boolean): WriteGuard {
     const guard = new WriteGuard(time, { hasLeft })
     guard.#heardMs = Number.POSITIVE_INFINITY
@@ -105,12 +109,15 @@ export class WriteGuard {
     return guard
   }
 
-  /** For a write from another node. Only that one sees the client, so a delayed write is refused and goes back there. */
+  /**
+   * Returns the guard for a write that another node has forwarded. Only that node sees the client, so a delayed write is refused,
+   * and that node decides about a retry.
+   */
   static ofForwarded(time: Time): WriteGuard {
     return WriteGuard.ofLocalCall(time, () => true)
   }
 
-  /** Bytes of the client were read. `isIdle`: none of its earlier requests waits to be started or retried. */
+  /** Records that bytes of the client were read. `isIdle`: none of its earlier requests waits to be started or retried. */
   heard(nowMs: number, isIdle: boolean): void {
     if (isIdle) {
       this.#input = undefined
@@ -122,25 +129,28 @@ export class WriteGuard {
       this.#retransmittedByMs = nowMs + retransmissionMs
       this.#sentMs = Number.NEGATIVE_INFINITY
       this.delay()
-      // Such bytes do not show that the client still waits for its earlier requests.
+      // Retransmitted bytes do not show that the client still waits for its earlier requests.
       if (!isIdle && !outages.isCutOff) return
     }
     if (nowMs < this.#retransmittedByMs || outages.hasJustStalled(nowMs)) this.#input ??= 'unread'
     this.#heardMs = Math.max(this.#heardMs, nowMs)
   }
 
-  /** The end of the client's input was read. */
+  /** Records that the end of the client's input was read. */
   ended(nowMs: number): void {
     this.#isFinished = this.#input === undefined && nowMs - this.#sentMs < delayMsMin
   }
 
-  /** An attempt has had no effect, and the write will be tried again. */
+  /** Marks the write as delayed, for example because an attempt had no effect and it will be tried again. */
   delay(): void {
     this.#input = 'unread'
     this.#isFinished = false
   }
 
-  /** The next requests of the client have their turn. The methods below include this. */
+  /**
+   * Records that the client's next requests get their turn, and marks them as delayed if they have waited too long. `isDelayed`,
+   * and so `check`, call it themselves.
+   */
   advance(nowMs: number): void {
     if (nowMs - this.#advancedMs >= delayMsMin) {
       this.#input = 'unread'
@@ -149,15 +159,15 @@ export class WriteGuard {
     this.#advancedMs = nowMs
   }
 
-  /** False on a single node, whose clients have nowhere else to write. */
+  /** Whether the write counts as delayed. Always false on a single node, whose clients have nowhere else to write. */
   isDelayed(nowMs: number): boolean {
     this.advance(nowMs)
     return this.#input !== undefined && !this.#outages.isAlone
   }
 
   /**
-   * When the write was sent, if it is late: `check` would say `left`, but no partition has held it up before it was read. It can
-   * undo only the writes that have run after that time.
+   * Returns when a late write was sent, or undefined if the write is not late. It is late if `check` would say `left`, but no
+   * partition has held it up before it was read. Such a write can undo only the writes that have run after that time.
    */
   lateSinceMs(nowMs: number): number | undefined {
     if (!this.#caller.hasLeft() || this.#sentMs === Number.NEGATIVE_INFINITY) return undefined
@@ -174,7 +184,10 @@ export class WriteGuard {
     return 'start'
   }
 
-  /** For a request that waits on purpose, such as a blocking pop, and so is not delayed by its age. */
+  /**
+   * Whether a partition may hide that the client has closed. For a request that waits on purpose, such as a blocking pop, whose
+   * age says nothing.
+   */
   mayHaveLeftUnseen(nowMs: number): boolean {
     return this.#outages.mayHideClose(this.#heardMs, nowMs)
   }
@@ -184,7 +197,7 @@ export class WriteGuard {
     await this.#reading
   }
 
-  /** Resolves when the write may start. Error: that of `abandonedError`. */
+  /** Resolves when the write may start. Rejects with `abandonedError` if it must be dropped. */
   async admit(): Promise<void> {
     for (;;) {
       const verdict = this.check(this.#time.monotonicMs())
@@ -205,13 +218,16 @@ export class WriteGuard {
     const reading = this.#readInput().then(() => {
       if (this.#reading !== reading || this.#input !== 'reading') return
       this.#input = 'read'
-      // Otherwise a node with long turns would never get to the write.
+      // Reading counts as progress. Otherwise a node with long turns would find the write delayed again, and never start it.
       this.#advancedMs = this.#time.monotonicMs()
     })
     this.#reading = reading
   }
 
-  /** The backlog of a stall is parsed in slices, and the end of the connection is read only after them. */
+  /**
+   * Reads all input that may show that the client has left. The backlog of a stall is parsed in slices, and the end of the
+   * connection is read only after them.
+   */
   async #readInput(): Promise<void> {
     const leftMs = this.#retransmittedByMs - this.#time.monotonicMs()
     if (leftMs > 0) await sleep(this.#time, leftMs)
@@ -225,7 +241,7 @@ export class WriteGuard {
   }
 }
 
-/** Its code says that nothing was done, and that a retry may succeed. */
+/** Returns the error for a dropped write. Its code tells the client that nothing was done, and that a retry may succeed. */
 export function abandonedError(verdict: 'left' | 'unseen'): QuorateError {
   const cause = verdict === 'left' ? 'its client has given up' : 'this node was cut off meanwhile'
   return new QuorateError('leader-wait-timeout', `the write was delayed, and ${cause}: nothing was done`)

@@ -48,7 +48,10 @@ export function distrustOf(
   return isAccepted ? undefined : code
 }
 
-/** The authorities must suit OpenSSL as they are. Otherwise their own INVALID_PURPOSE could hide further errors. */
+/**
+ * Whether a valid chain leads from `leaf` to one of `anchors`. Its authorities must satisfy OpenSSL's own rules: otherwise an
+ * INVALID_PURPOSE of theirs could hide further errors.
+ */
 function leadsToAnchor(
   leaf: X509Certificate,
   use: CertificateUse,

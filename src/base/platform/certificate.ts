@@ -86,7 +86,7 @@ export function isValidFor(certificate: X509Certificate, host: string): boolean 
 function extensionsOf({ use, hosts }: CertificateOptions): Buffer[] {
   const [keyUsage, extendedKeyUsage, alternativeName, basicConstraints] = ['0f', '25', '11', '13']
   if (use === 'authority') {
-    // It signs certificates and lists of revoked ones.
+    // The key may sign certificates and revocation lists.
     return [
       extension(keyUsage, item(der.bits, Buffer.of(1, 0b0000_0110))),
       extension(basicConstraints, item(der.list, isTrue), true),
@@ -95,7 +95,7 @@ function extensionsOf({ use, hosts }: CertificateOptions): Buffer[] {
   const [server, client] = [idOf('2b06010505070301'), idOf('2b06010505070302')]
   const purposes = { server: [server], client: [client], member: [server, client] }[use]
   return [
-    // It signs handshakes.
+    // The key may make digital signatures, which handshakes need.
     extension(keyUsage, item(der.bits, Buffer.of(7, 0b1000_0000))),
     extension(extendedKeyUsage, item(der.list, ...purposes)),
     ...(hosts.length === 0 ? [] : [extension(alternativeName, item(der.list, ...hosts.map(hostOf)))]),

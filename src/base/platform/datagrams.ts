@@ -3,11 +3,11 @@ import { once } from 'node:events'
 import type { Datagrams } from '../io/index.ts'
 import { messageOf, QuorateError } from '../util/index.ts'
 
-/** The system may grant less. */
+/** The receive buffer to ask for. The system may grant less. */
 const receiveBufferBytes = 4 * 1024 * 1024
-/** Datagrams that wait for a busy interface. */
+/** The most datagrams that may wait for a busy interface. Further ones are dropped. */
 const queuedMax = 4_096
-/** Routes do not depend on it. */
+/** The port to which `sourceFor` connects. Any would do, because routes do not depend on the port. */
 const anyPort = 9
 
 /** UDP. An open socket keeps the process alive. Node's modules are loaded with the first use. */
@@ -22,7 +22,7 @@ export function createNodeDatagrams(): Datagrams {
         })
         const { address } = socket.address()
         socket.close()
-        // Programs that name one machine in different ways need the same family.
+        // Programs on one machine must get the same address family, whether they name it `::1` or `127.0.0.1`.
         return address === '::1' ? '127.0.0.1' : address
       }),
     open: (host, onDatagram) =>
@@ -34,7 +34,7 @@ export function createNodeDatagrams(): Datagrams {
         try {
           socket.setRecvBufferSize(receiveBufferBytes)
         } catch {
-          // Some systems refuse what they do not grant.
+          // Some systems refuse a size above their limit instead of granting less. The default size stays then.
         }
         let isOpen = true
         return {
@@ -51,7 +51,10 @@ export function createNodeDatagrams(): Datagrams {
   }
 }
 
-/** Prefers IPv4. The socket looks up no names, so it sends at once. */
+/**
+ * Resolves `host`, preferring IPv4, and calls `use` with a socket of that family. The socket looks up no names, so it sends at
+ * once.
+ */
 async function withSocket<T>(host: string, use: (socket: Socket, ip: string) => Promise<T>): Promise<T> {
   let socket: Socket | undefined
   try {

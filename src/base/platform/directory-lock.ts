@@ -117,7 +117,8 @@ async function identityOfFile(path: string): Promise<string> {
 
 class HeldLock implements DirectoryLock, Ownership {
   /**
-   * After a recent renewal the directory is certainly owned: no other process has watched the file for long enough to take it.
+   * The directory is certainly owned until then: since the last renewal, no process can have watched the file long enough to take
+   * it.
    */
   certainUntilMs: number
   readonly #directory: string
@@ -161,7 +162,7 @@ class HeldLock implements DirectoryLock, Ownership {
     }
   }
 
-  /** Joins a renewal that is already running. */
+  /** Renews the lock, or joins a renewal that is already running. */
   #renew(): Promise<void> {
     this.#renewing ??= this.#renewOnce().finally(() => {
       this.#renewing = undefined

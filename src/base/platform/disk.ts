@@ -215,7 +215,9 @@ class NodeDiskFile implements DiskFile {
     })
   }
 
-  /** Counts the check as an operation, so that the file stays open until the change that follows. */
+  /**
+   * Waits for the check of ownership. The check counts as an operation, so that the file stays open for the change that follows.
+   */
   async #until(confirming: Promise<void>): Promise<void> {
     this.#operations++
     await confirming.finally(() => this.#ended())
@@ -290,7 +292,7 @@ export function unguardDirectory(ownership: Ownership): void {
   owned.delete(ownership)
 }
 
-/** Must be called before a change of `path`. Undefined: the change may start immediately. */
+/** Returns the check of ownership that a change of `path` must wait for, or undefined if the change may start immediately. */
 export function confirmOwnership(path: string): Promise<void> | undefined {
   for (const [ownership, starts] of owned) {
     if (!starts.some((start) => path.startsWith(start))) continue

@@ -1,11 +1,14 @@
 import type { StatsFs } from 'node:fs'
 
-/** Free space in bytes. Blocks have the size `frsize`. `bsize` is that of a transfer, which is 1 MiB in Docker Desktop. */
+/**
+ * Returns the free space in bytes. Blocks have the size `frsize`, not `bsize`: that is the transfer size, 1 MiB in Docker
+ * Desktop.
+ */
 export function availableBytes({ frsize, bavail }: Pick<StatsFs, 'frsize' | 'bavail'>): number {
   return bavail * frsize
 }
 
-/** Source: statfs(2) and linux/magic.h. */
+/** The type numbers of local file systems. Source: statfs(2) and linux/magic.h. */
 const localTypes: ReadonlySet<number> = new Set([
   0xef53, // ext2, ext3, ext4
   0x58465342, // xfs

@@ -2,7 +2,7 @@
 // writes to its sockets follow each other closely. So replies are held, and written together.
 import { deliverReads, gatherRead } from './gathered-reads.ts'
 
-/** Has output for a socket. `flush` must not throw. */
+/** Something that holds output for a socket. `flush` must not throw. */
 export interface Flushable {
   flush(): void
 }
@@ -24,7 +24,9 @@ export function holdingWrites<Data>(onData: (data: Data) => void): (data: Data) 
   }
 }
 
-/** The same, and the handler of a short read also waits for the other reads. It must not throw. */
+/**
+ * Like `holdingWrites`, but for a short read the handler itself also waits until the other sockets are read. It must not throw.
+ */
 export function gatheringReads(onData: (bytes: Uint8Array) => void): (bytes: Uint8Array) => void {
   return holdingWrites((bytes) => {
     if (gatherRead(bytes, onData)) flushAfterReadsSoon()
@@ -55,7 +57,7 @@ function flushAfterReads(): void {
   endReads()
 }
 
-/** All ready sockets were read: handles the reads that wait for that, and writes what is held. */
+/** Call it when all ready sockets were read. It runs the handlers of the gathered reads, and writes the held output. */
 export function endReads(): void {
   deliverReads()
   flushAll()

@@ -3,7 +3,7 @@
 
 type OnData = (bytes: Uint8Array) => void
 
-/** A longer read has so much work that its handler keeps the caches warm. */
+/** A longer read is not gathered: its handler has enough work to keep the caches warm. */
 const readBytesMax = 2 * 1024
 const gatheredBytesMax = 128 * 1024
 

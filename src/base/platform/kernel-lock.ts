@@ -51,7 +51,7 @@ export function takeKernelLock(path: string): KernelLock | 'taken' | 'unavailabl
   }
 }
 
-/** Empty on systems without /proc. */
+/** Returns the open file descriptors of this process. Empty on systems without /proc. */
 function ownDescriptors(): string[] {
   try {
     return readdirSync('/proc/self/fd')

@@ -11,7 +11,7 @@ export interface Listening {
   close(): void
 }
 
-/** Gives a server its port. `listenAt` takes it from the system. */
+/** Makes a server listen at an address. The default, `listenAt`, binds the port through the operating system. */
 export type ListenAt = (server: Server, address: Address, socketOptions: ServerOpts) => Promise<Listening>
 
 /**
@@ -39,7 +39,7 @@ export async function listenAt(
   }
 }
 
-/** Replaces the socket of a process that was killed. */
+/** Listens at a Unix socket. Replaces a socket file that a killed process has left. */
 async function listenAtPath(server: Server, path: string): Promise<Listening> {
   const close = (): void => void server.close()
   try {
@@ -57,7 +57,7 @@ async function listenAtPath(server: Server, path: string): Promise<Listening> {
   }
 }
 
-/** Only a refused connection shows that no process listens. */
+/** Whether a process may listen at the Unix socket. Only a refused connection shows that none does. */
 function isServed(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ path })

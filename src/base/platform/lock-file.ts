@@ -63,7 +63,7 @@ export async function takeLockFile(directory: string, me: Owner, watch: Watch): 
       }
       await rm(pathOf(directory, mine), { force: true })
     } catch (error) {
-      // This process may try again, and must not find itself in the way.
+      // This process may try again, and must not then find its own lock file.
       await held.release().catch(() => undefined)
       throw error
     }

@@ -4,8 +4,8 @@ import { hostname, uptime } from 'node:os'
 import { systemCodeOf } from '../util/index.ts'
 
 /**
- * The owner of a data directory, as its lock file describes it in JSON. The other fields are missing in files of builds that did
- * not know the kernel lock; these builds read only the first four.
+ * The owner of a data directory, as its lock file describes it in JSON. Builds without the kernel lock write and read only the
+ * first four fields.
  */
 export interface Owner {
   readonly pid: number
@@ -13,7 +13,7 @@ export interface Owner {
   readonly processStart: string
   readonly bootId: string
   readonly released: boolean
-  /** The machine or container, and the time on its clock. For error messages. */
+  /** Where and when the owner opened the directory: the name of the machine or container, and the time. For error messages. */
   readonly host?: string
   readonly since?: string
   /** Identifies the process table in which `pid` is valid. Each container has its own. */
@@ -73,8 +73,8 @@ export function describeThisProcess(kernelLock: string): Owner {
 }
 
 /**
- * On Linux each container has a process table with a name. If it cannot be read, the result is unique. Elsewhere a machine has
- * one.
+ * Returns a name for the process table of this process. On Linux that is its PID namespace, or a unique value if that cannot be
+ * read. Elsewhere a machine has only one table.
  */
 function nameOfProcessTable(): string {
   if (process.platform !== 'linux') return `${process.platform} ${hostname()}`

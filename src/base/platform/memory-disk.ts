@@ -21,7 +21,7 @@ interface Replaced {
   readonly size: number
 }
 
-/** A disk for a node that keeps nothing when its process ends. It spends no memory on what a power cut would restore. */
+/** Returns a disk for a node that keeps nothing when its process ends. It saves the memory of tracking what is synced. */
 export function createMemoryDisk(): Disk {
   return new MemoryDisk(undefined, false)
 }

@@ -1,7 +1,7 @@
 // Users choose their Node, and any version may drop a private internal: see docs/internals/design/dependencies.md.
 import type { Logger } from '../io/index.ts'
 
-/** By logger, because one process may run several nodes, and clients that log nothing. */
+/** The effects that were reported, for each logger: one process may run several nodes, and clients that log nothing. */
 const reported = new WeakMap<Logger, Set<string>>()
 
 /** Warns once that this version of Node lacks an internal. `effect` says what the operator will notice. */

@@ -21,7 +21,7 @@ const faint = 2
 const eventWidth = 22
 /** Controls, line separators, and what is invisible or changes the direction of text. */
 const unsafe = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
-/** Not within a path or a longer word. */
+/** Matches a member id, unless it is part of a path or a longer word. */
 const memberId = /(?<![\w/.-])[0-9a-f]{16}(?![\w/-]|\.\w)/g
 
 /** The style for a stream. Colors follow Node's rules, such as for NO_COLOR and TERM. */
@@ -34,8 +34,8 @@ export function styleFor(
 }
 
 /**
- * A line for people, without its end: `time LEVEL event name=value ...`. Clients choose some values, so each stays one word or
- * one quoted text, and has nothing that a terminal would obey.
+ * Returns a line for people, without the line feed: `time LEVEL event name=value ...`. Clients choose some values, so each value
+ * stays one word or one quoted text, and has no characters that a terminal would obey.
  */
 export function readableLine({ time, level, event, fields }: LogLine, style: ReadableStyle): string {
   const paint = (color: number, text: string): string =>

@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { describeThisProcess, findOwnerProcess, judgeOwner, type Owner, parseOwner } from './lock-owner.ts'
 
 export interface ScratchDirectory {
-  /** Empty, and private to this user. */
+  /** A directory that is empty at first, and private to this user. */
   readonly path: string
   remove(): void
 }
 
 const ownerName = 'owner'
 
-/** It first removes the directories with this prefix that killed processes have left in `parent`. */
+/** Creates a temporary directory in `parent`, and removes those with the same prefix that killed processes have left there. */
 export function makeScratchDirectory(parent: string, prefix: string): ScratchDirectory {
   const me = describeThisProcess('')
   const root = mkdtempSync(join(parent, prefix))
@@ -34,7 +34,7 @@ function removeTree(path: string): void {
   rmSync(path, { recursive: true, force: true, maxRetries: 3 })
 }
 
-/** A directory may be another user's, or have no owner yet. */
+/** Returns undefined if `action` throws: a directory may be another user's, or have no owner file yet. */
 function unlessRefused<Result>(action: () => Result): Result | undefined {
   try {
     return action()

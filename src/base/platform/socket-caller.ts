@@ -1,10 +1,10 @@
-// What the guards of calls know of the socket that has carried them.
+// The `CallHistory` of each socket, which the write guards of its calls share.
 import type { Socket } from 'node:net'
 import type { Caller, CallHistory } from '../outages/index.ts'
 
 const histories = new WeakMap<Socket, CallHistory>()
 
-/** The socket was accepted at this monotonic time, so nothing on it was sent into an earlier partition. */
+/** Records when the socket was accepted, on the monotonic clock. Nothing on it can have been sent during an earlier partition. */
 export function noteAccepted(socket: Socket, atMs: number): void {
   historyOf(socket).calledMs = atMs
 }

@@ -38,7 +38,7 @@ function writerOf(stream: Writable): LineWriter {
 class LineWriter {
   readonly #stream: Writable
   #dropped = 0
-  /** That of the last line. */
+  /** The style of the last line, which the report of dropped lines uses too. */
   #style: ReadableStyle | undefined
 
   constructor(stream: Writable) {

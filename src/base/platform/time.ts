@@ -5,7 +5,7 @@ import { endReads } from './flush-queue.ts'
 /** The longest delay of setTimeout. With a longer one it fires immediately. */
 const delayMsMax = 2 ** 31 - 1
 
-/** The global is a getter, which V8 would call for each reading. */
+/** The global `performance` is a getter, which V8 would otherwise call for each reading of the clock. */
 const { performance } = globalThis
 
 /** The real clocks. A running timer keeps the process alive, unless `replaced` has other timers. */
@@ -21,7 +21,10 @@ export function createNodeTime(replaced: Partial<Time> = {}): Time {
   return time
 }
 
-/** All ready sockets were read. Their replies leave before the next slice, so that their clients work meanwhile. */
+/**
+ * Runs when all ready sockets were read. Their replies are sent before the next slice of work, so that their clients work
+ * meanwhile.
+ */
 function beginTurn(resolve: () => void): void {
   endReads()
   resolve()

@@ -30,7 +30,7 @@ export interface TlsSettings {
   readonly clientAuthorities: Buffer | undefined
   /** Returns the reason to refuse a certificate although a trusted CA signed it, or undefined. */
   readonly refusalOf: (certificate: X509Certificate) => string | undefined
-  /** The common name of a client's certificate is the name of a user. */
+  /** Whether the common name of a client's certificate is the name of a user. */
   readonly usesClientNames: boolean
   /** Returns the reason to refuse this certificate from this IP address. Never rejects. Default: all are accepted. */
   readonly addressRefusalOf?: (certificate: X509Certificate, address: string) => Promise<string | undefined>
@@ -38,16 +38,16 @@ export interface TlsSettings {
   readonly clientPair?: { readonly certificate: Buffer; readonly key: Buffer } | undefined
   /** How `connect` verifies servers. Default: it does not. */
   readonly servers?: ServerCheck | undefined
-  /** OpenSSL's names, separated by colons. Undefined: those of Node. */
+  /** The allowed ciphers, as OpenSSL's names separated by colons. Undefined: Node's default. */
   readonly ciphers: string | undefined
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3'
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3'
 }
 
 export interface ServerCheck {
-  /** Undefined: the CAs that the system trusts. */
+  /** The CAs that a server's certificate must come from. Undefined: the CAs that the system trusts. */
   readonly authorities: Buffer | undefined
-  /** As for clients. */
+  /** Returns the reason to refuse a server's certificate although a trusted CA signed it, or undefined. */
   readonly refusalOf: TlsSettings['refusalOf']
 }
 
@@ -69,7 +69,7 @@ export class TlsServer {
   readonly #options: TlsServerOptions
   readonly #time = createNodeTime()
   #settings: TlsSettings
-  /** For `connect`, from the same settings. */
+  /** The TLS context for `connect`, made from `#settings` at its first use. */
   #clientContext: SecureContext | undefined
   /** The callbacks of pending handshakes, by the addresses of the socket. */
   readonly #handshakes = new Map<string, (secure: Socket) => void>()
@@ -256,7 +256,7 @@ export function clientNameOf(socket: Socket): string | undefined {
   return clientNames.get(socket)
 }
 
-/** As in Go, the last common name counts. Names of users have no zero byte. */
+/** Remembers the user name in the client's certificate. As in Go, the last common name counts. A user name has no zero byte. */
 function noteClientName(secure: TLSSocket): void {
   const names: string | readonly string[] | undefined = secure.getPeerCertificate().subject?.CN
   const name = typeof names === 'string' ? names : names?.at(-1)

@@ -2,8 +2,8 @@ import { isQuorateError } from '../util/index.ts'
 
 /**
  * Calls `action` for all items, at most `parallelMax` at a time. After an error no further call begins, and a long one can end
- * early by `hasFailed`. Throws when all calls have ended: `disk-full` only if there was no other error, because callers retry the
- * work after it.
+ * early by `hasFailed`. The error is thrown when all calls have ended. Any other error takes precedence over `disk-full`, because
+ * callers retry the work after that one.
  */
 export async function forEachParallel<Item>(
   items: Iterable<Item>,

@@ -1,8 +1,11 @@
 import { RingQueue } from '../util/index.ts'
 
-/** Callers wait in the order of their calls. Their own limits, such as that of connections, bound their number. */
+/**
+ * A counting semaphore that serves callers in order. Its queue has no limit: the callers' own limits, such as that of
+ * connections, bound it.
+ */
 export class Semaphore {
-  /** So many callers can hold it at a time. */
+  /** How many callers can hold the semaphore at a time. */
   readonly count: number
   readonly #waiting = new RingQueue<() => void>(Number.MAX_SAFE_INTEGER)
   #freeCount: number
@@ -27,7 +30,7 @@ export class Semaphore {
     }
   }
 
-  /** The caller must `release` it. */
+  /** Resolves when the caller holds the semaphore. The caller must then call `release`. */
   acquire(): Promise<void> {
     if (this.#freeCount === 0) return new Promise((resolve) => this.#waiting.push(resolve))
     this.#freeCount--

@@ -14,7 +14,7 @@ export class WorkQueue {
     this.#workMax = workMax
   }
 
-  /** Error `overloaded`, besides those of the task. */
+  /** Runs `task` after those before it. Rejects with `overloaded` if `work` would take the queue over its limit. */
   async run<T>(task: () => Promise<T>, work = 1): Promise<T> {
     if (this.#work + work > this.#workMax) throw new QuorateError('overloaded', this.#refusal)
     this.#work += work

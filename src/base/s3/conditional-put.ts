@@ -5,8 +5,9 @@ import { bodyOf, type Requests } from './requests.ts'
 type Condition = { readonly IfMatch: string } | { readonly IfNoneMatch: '*' }
 
 /**
- * `ObjectStore.putIf`. HTTP wants the ETag back as it came, in quotes, but Ceph's gateway and DigitalOcean Spaces are reported to
- * match it only without them. So a store that refuses the ETag which it still reports gets the other form.
+ * Implements `ObjectStore.putIf`. HTTP wants the ETag back as it came, in quotes, but Ceph's gateway and DigitalOcean Spaces are
+ * reported to match it only without them. So if a store refuses an ETag that it still reports, the write is repeated with the
+ * other form.
  */
 export async function putIf(
   requests: Requests,
@@ -26,7 +27,8 @@ export async function putIf(
   if (!(await isUnchanged())) return false
 
   const otherForm = { IfMatch: expected.startsWith('"') ? expected.slice(1, -1) : `"${expected}"` }
-  // A store that ignores this form would overwrite a concurrent write. It shows that by creating an object that is missing.
+  // A store that ignores a condition in this form would overwrite a concurrent write. The probe finds out: such a store creates
+  // the missing object, although no ETag can match.
   const probe = `${key}.probe`
   if (await put(requests, probe, emptyBytes, otherForm)) {
     await requests.remove(probe)

@@ -7,10 +7,13 @@ interface Failure {
 }
 
 const textLengthMax = 300
-/** A timeout, a conflict with another operation on the object, and a limit on the rate. */
+/** The HTTP statuses below 500 that are worth a retry: a timeout, a conflict with another operation, and a rate limit. */
 const transientStatuses: ReadonlySet<number> = new Set([408, 409, 429])
 
-/** By the name of the error. The texts of servers and credential helpers can repeat a credential, so these replace them. */
+/**
+ * Known failures, by the name of the error. Their texts replace those of servers and credential helpers, which can contain a
+ * credential.
+ */
 const knownFailures: ReadonlyMap<string, Failure> = new Map<string, Failure>([
   ['NoSuchBucket', { code: 'address-invalid', text: 'the bucket does not exist' }],
   ['NoSuchKey', { code: 'file-not-found', text: 'the object is missing' }],

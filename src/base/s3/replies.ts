@@ -31,7 +31,10 @@ export function checkReplies(client: S3Client): void {
   )
 }
 
-/** Throws an error in the form of the client's own. Stores differ in the root elements of their results, so any other counts. */
+/**
+ * Throws if the body reports a failure, with an error shaped like those of AWS's client. Stores differ in the root elements of
+ * their results, so every root but `error` and `html` counts as success.
+ */
 export function requireSuccess(
   body: Uint8Array,
   { needsDocument }: { readonly needsDocument: boolean },

@@ -9,7 +9,7 @@ interface Request {
   /** For the message of an error. */
   readonly verb: 'read' | 'write' | 'list' | 'remove'
   readonly key: string
-  /** How much it transfers at most. Default: little. */
+  /** The most bytes that the request transfers, which lengthen its timeout. Default: 0. */
   readonly bytes?: number
 }
 
@@ -20,14 +20,17 @@ interface ObjectHead {
 
 type Attempt<Result> = (options: { readonly abortSignal: AbortSignal }) => Promise<Result>
 
-/** A wrong endpoint fails quickly. A store that has worked may be away for half a minute. */
+/** Attempts until the store has answered once, so that a wrong endpoint fails quickly. Afterwards, retries last half a minute. */
 const firstAttemptsMax = 3
 const attemptsMax = 8
 const retries: BackoffPolicy = { firstMs: 250, maxMs: 16_000 }
 /** An attempt gets this time, and more for its bytes. */
 const responseMsMax = 15_000
 const bytesPerMsMin = 128
-/** A store that drops packets is given up about as soon as one that refuses them: after two attempts and this time. */
+/**
+ * Attempts without any answer end after this total time, but not before the second one. So a store that drops packets is given up
+ * about as soon as one that refuses them.
+ */
 const silenceMsMax = 45_000
 
 class NoAnswerError extends Error {}
@@ -51,7 +54,7 @@ export class Requests {
     return { Bucket: this.location.bucket, Key: this.location.prefix + key }
   }
 
-  /** Undefined if the object is missing. */
+  /** Resolves with the ETag and size of an object, or with undefined if it is missing. */
   head(key: string): Promise<ObjectHead | undefined> {
     return this.run({ verb: 'read', key }, async (options) => {
       try {
@@ -74,7 +77,7 @@ export class Requests {
     })
   }
 
-  /** Errors: those of `ObjectStore`. */
+  /** Runs `attempt` with a timeout, and retries it after transient failures. Errors: those of `ObjectStore`. */
   async run<Result>({ verb, key, bytes = 0 }: Request, attempt: Attempt<Result>): Promise<Result> {
     const backoff = new Backoff(retries, { time: this.#time })
     const timeoutMs = responseMsMax + bytes / bytesPerMsMin
@@ -89,7 +92,7 @@ export class Requests {
         if (error instanceof NoAnswerError) silencesLeft--
         const isLast = silencesLeft === 0 || count >= (this.#hasWorked ? attemptsMax : firstAttemptsMax)
         if (code !== 'connect-failed' || isLast) {
-          // The cleanup after a failure should not wait as long again.
+          // The cleanup after this failure gets only `firstAttemptsMax` attempts, so that it does not wait as long again.
           if (code === 'connect-failed') this.#hasWorked = false
           throw new QuorateError(code, `cannot ${verb} ${this.location.url}/${key}: ${text}`)
         }
@@ -98,7 +101,7 @@ export class Requests {
     }
   }
 
-  /** The signal alone would not end the search for credentials. */
+  /** Runs one attempt and rejects after `timeoutMs`. The abort signal alone would not end the client's search for credentials. */
   #within<Result>(timeoutMs: number, attempt: Attempt<Result>): Promise<Result> {
     const aborter = new AbortController()
     return new Promise((resolve, reject) => {
@@ -113,7 +116,7 @@ export class Requests {
   }
 }
 
-/** The store checks the body by its MD5. Many compatible servers lack S3's newer checksums. */
+/** Returns the body of a write with its MD5, which the store checks. Many compatible servers lack S3's newer checksums. */
 export function bodyOf(bytes: Uint8Array): { readonly Body: Uint8Array; readonly ContentMD5: string } {
   return { Body: bytes, ContentMD5: createHash('md5').update(bytes).digest('base64') }
 }

@@ -18,15 +18,15 @@ import type { S3Client } from './sdk.ts'
 import { S3Upload } from './upload.ts'
 
 interface ObjectRange extends VersionedObject {
-  /** Of the whole object. */
+  /** The size of the whole object. */
   readonly totalBytes: number
 }
 
 const rangeBytes = 8 * 1024 * 1024
-/** S3 redirects from there to the region of the bucket. */
+/** The region if none is configured. S3 redirects from there to the region of the bucket. */
 const defaultRegion = 'us-east-1'
 
-/** Sends no request yet. Its idle connections do not keep the process alive. Error: `address-invalid`. */
+/** Opens the store without sending a request. Its idle connections do not keep the process alive. Error: `address-invalid`. */
 export async function openS3Store(url: string, time: Time): Promise<ObjectStore> {
   const location = parseStoreUrl(url)
   const sdk = loadSdk()
@@ -117,7 +117,10 @@ class S3Store implements ObjectStore {
     for (const key of keys) await this.#requests.remove(key)
   }
 
-  /** The refusal of a range has no ETag. If the object is no longer empty, the ETag of its head is that of other bytes. */
+  /**
+   * Returns an empty object with its version. A ranged read of it is refused without an ETag, so a HEAD request fetches that. If
+   * the object has content by then, the ETag belongs to other bytes, and the read fails.
+   */
   async #getEmpty(key: string): Promise<VersionedObject | undefined> {
     const head = await this.#requests.head(key)
     if (head === undefined) return undefined
@@ -125,7 +128,10 @@ class S3Store implements ObjectStore {
     throw new QuorateError('connect-failed', `${this.url}/${key} has changed while it was read`)
   }
 
-  /** False if an object is left, or the server refuses the request. Some know only another checksum for it. */
+  /**
+   * Removes the keys in one request. Returns false if an object is left, or if the server refuses the request: some servers
+   * require another checksum for it.
+   */
   async #removeAtOnce(keys: readonly string[]): Promise<boolean> {
     const { client, sdk, location } = this.#requests
     const objects = keys.map((key) => ({ Key: location.prefix + key }))
@@ -149,7 +155,7 @@ class S3Store implements ObjectStore {
       try {
         const response = await client.send(new sdk.GetObjectCommand(input), options)
         const bytes = await readBody(response.Body as AsyncIterable<Uint8Array>, bytesMax)
-        // An object can have any content, but it comes with an ETag or a range.
+        // A real object comes with an ETag or a range. Without both, the body may be an error document.
         if ((response.ETag ?? response.ContentRange) === undefined)
           requireSuccess(bytes, { needsDocument: false })
         const totalBytes = Number(response.ContentRange?.split('/')[1] ?? bytes.length)

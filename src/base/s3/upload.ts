@@ -67,7 +67,7 @@ export class S3Upload implements ObjectUpload {
       .catch(() => undefined)
   }
 
-  /** False if the store does not know the upload. */
+  /** Completes the multipart upload. Resolves with false if the store does not know the upload. */
   #complete(): Promise<boolean> {
     const { client, sdk } = this.#requests
     const input = { ...this.#upload(), MultipartUpload: { Parts: this.#parts } }

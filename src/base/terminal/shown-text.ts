@@ -18,7 +18,10 @@ export function shownLines(text: string): string {
   return text.replaceAll(/[^\P{Cc}\n\t]|\p{Cf}/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)
 }
 
-/** JSON with its own escapes for what `shownLines` would escape. `JSON.stringify` leaves those from 7f on as they are. */
+/**
+ * Returns JSON in which everything that `shownLines` would escape is a JSON escape. `JSON.stringify` alone leaves the characters
+ * from U+007F on as they are.
+ */
 export function shownJson(value: unknown): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
   return JSON.stringify(value).replaceAll(/\p{Cc}|\p{Cf}/gu, (sign) => sign.split('').map(escaped).join(''))

@@ -1,15 +1,18 @@
 /**
- * The way of all text to standard output and standard error. Keys, values, names and the errors that quote them come from other
- * clients, and a terminal obeys their control characters: it can set its clipboard, or hide lines.
+ * All text for standard output and standard error passes through this file. Keys, values, names and the errors that quote them
+ * come from other clients, and a terminal obeys their control characters: it can set its clipboard, or hide lines.
  */
 import { shownLines } from './shown-text.ts'
 
-/** A terminal gets control characters written out, except for line feeds and tabs. A pipe or a file gets the exact text. */
+/**
+ * Prints to standard output. On a terminal, control characters other than line feeds and tabs are escaped. A pipe or a file gets
+ * the exact text.
+ */
 export function print(text: string): void {
   process.stdout.write(process.stdout.isTTY ? shownLines(text) : text)
 }
 
-/** For messages on standard error. They are for people wherever they go, so control characters are always written out. */
+/** Prints to standard error. Messages are for people wherever they go, so control characters are always escaped. */
 export function printMessage(text: string): void {
   process.stderr.write(shownLines(text))
 }

@@ -3,7 +3,7 @@ import { indentJson } from './json-text.ts'
 
 /** The difference between two texts, for reading. `note` says what the lines leave out. */
 export interface Difference {
-  /** Numbers stand for so many lines without a change. Empty: there is none to show. */
+  /** The lines to show. A number stands for that many unchanged lines that are left out. Empty if the texts are equal. */
   readonly lines: readonly (DiffLine | number)[]
   readonly note: string | undefined
 }
@@ -17,12 +17,12 @@ export function textDifference(before: string, after: string): Difference {
   if (before === after) return { lines: [], note: undefined }
   const lines = diffLines(indentJson(before) ?? before, indentJson(after) ?? after).map(withLineEnd)
   if (lines.some(({ kind }) => kind !== 'same')) return { lines: shorten(lines), note: undefined }
-  // Indentation has hidden it.
+  // The texts differ only in white space, which indenting has removed.
   const exact = diffLines(withMarks(before), withMarks(after))
   return { lines: shorten(exact), note: 'Only spaces or line ends differ.' }
 }
 
-/** Two lines can differ only in how they end. */
+/** Makes carriage returns visible in a changed line, because they may be all that has changed. */
 function withLineEnd(line: DiffLine): DiffLine {
   return line.kind === 'same' ? line : { ...line, text: line.text.replaceAll('\r', '␍') }
 }

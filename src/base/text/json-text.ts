@@ -1,7 +1,9 @@
 /** The parts of a text that is valid JSON, without the space between them. An empty object or array is one part. */
 const part = /"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g
 
-/** Deeper levels stand below each other. Otherwise a short value with thousands of brackets would become a text of gigabytes. */
+/**
+ * Deeper levels are not indented further. Otherwise a short value with thousands of brackets would become a text of gigabytes.
+ */
 const indentedLevelsMax = 20
 
 /** JSON on one line, or undefined if the text is no object or array. Only the space between the parts changes. */

@@ -1,4 +1,4 @@
-/** Takes bytes in chunks of any size, and returns them in others. Chunks must not change while they wait. */
+/** A queue of bytes that takes chunks of any size and returns chunks of another size. Chunks must not change while they wait. */
 export class ByteQueue {
   length = 0
   readonly #chunks: Uint8Array[] = []

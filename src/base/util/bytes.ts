@@ -88,7 +88,7 @@ export function latin1FromBytes(bytes: Uint8Array): string {
   return latin1FromRange(bytes, 0, bytes.length)
 }
 
-/** The same for the bytes in [first, end). Creating a view would take longer than converting a short string. */
+/** Like `latin1FromBytes`, for the bytes in [first, end). Creating a view would take longer than converting a short string. */
 export function latin1FromRange(bytes: Uint8Array, first: number, end: number): string {
   if (end - first > shortTextSizeMax) {
     assert(end <= bytes.length, 'a text ends within its bytes')
@@ -206,7 +206,7 @@ export class ByteWriter {
 
   #longVarint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'varint takes a safe, non-negative integer')
-    // The low 28 bits apart. Then each half fits into 32 bits, where no division is needed.
+    // The low 28 bits are handled apart from the rest. Then each half fits into 32 bits, where no division is needed.
     const high = (value / 0x1000_0000) | 0
     let rest = high === 0 ? value | 0 : high
     let at = this.#take((high === 0 ? 0 : 4) + (((38 - Math.clz32(rest)) / 7) | 0))
@@ -235,7 +235,7 @@ export class ByteWriter {
     this.raw(bytes)
   }
 
-  /** The same for a Latin-1 string. */
+  /** Like `sized`, for a Latin-1 string. */
   sizedLatin1(text: string): void {
     this.varint(text.length)
     const at = this.#take(text.length)
@@ -324,7 +324,7 @@ export class ByteReader {
     return this.#bytes[this.#take(1)] as number
   }
 
-  /** The next byte, which is read again. Undefined at the end. */
+  /** Returns the next byte without consuming it, or undefined at the end. */
   peek(): number | undefined {
     return this.#position < this.#end ? this.#bytes[this.#position] : undefined
   }
@@ -377,7 +377,7 @@ export class ByteReader {
     return this.raw(this.varint())
   }
 
-  /** The same as a Latin-1 string. */
+  /** Like `sized`, but returns a Latin-1 string. */
   sizedLatin1(): string {
     const size = this.varint()
     this.skip(size)
@@ -413,12 +413,12 @@ export class ByteReader {
 
 // ---- memory -----------------------------------------------------------------------------------------------
 
-/** For fewer bytes, zeros cost less than the call that avoids them. */
+/** Smaller buffers are filled with zeros, which costs less than the call that avoids it. */
 const unfilledBytesMin = 8 * 1024
 
 /**
- * Bytes with a buffer of their own and any content, also that of an earlier owner. So the caller must overwrite all that it
- * passes on. Filling them with zeros would take almost as long as that.
+ * Returns bytes with a buffer of their own that may be uninitialized, and hold earlier data of this process. So the caller must
+ * overwrite every byte that it passes on. Zeroing them would take almost as long as writing them.
  */
 export function allocateMemory(size: number): Uint8Array {
   return size < unfilledBytesMin ? new Uint8Array(size) : new Uint8Array(Buffer.allocUnsafeSlow(size).buffer)

@@ -9,9 +9,10 @@ import { instantiate, noResult, op, varint } from './wasm-code.ts'
  * removes that word and adds it (xor) to five later ones. That is done for all words but the last ones, which then have the
  * checksum of the whole input.
  *
- * Memory: the last removed bytes as they were when their turn came, the part of the input that follows them, and the result.
+ * Memory: the last removed bytes with the values that they had at their removal, the part of the input that follows them, and the
+ * result.
  */
-/** How many bytes after a removed word the others are: 209 words minus each smaller exponent. */
+/** The distances in bytes from a removed word to the five words that it changes: 209 words minus each smaller exponent. */
 const distances = [0, 14, 39, 54, 144].map((exponent) => 4 * (209 - exponent))
 const vectorBytes = 16
 /** Size of the folded input: the longest distance, in whole vectors. */
@@ -23,7 +24,7 @@ const resultStart = partStart + partBytesMax
 const memoryPages = 1
 const unaligned = 0
 
-/** The parameters of both functions. */
+/** The indexes of the parameters of both WebAssembly functions. */
 const [at, end] = [0, 1] as const
 
 /**
@@ -32,7 +33,7 @@ const [at, end] = [0, 1] as const
  */
 export type Fold = (bytes: Uint8Array, crc: number, start: number, end: number) => Uint8Array
 
-/** Undefined if the CPU has no 128-bit SIMD instructions. */
+/** Returns the function that folds, or undefined if the CPU has no 128-bit SIMD instructions. */
 export function createFold(): Fold | undefined {
   const loopAt = (name: string, target: number) => ({
     name,

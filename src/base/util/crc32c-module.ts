@@ -25,7 +25,7 @@ const [crc, at, end, firstWord] = [0, 1, 2, 3] as const
 const words = [0, 1, 2, 3] as const
 
 export interface LongChecksum {
-  /** Bytes of the next `run`, which begins at `inputStart`. */
+  /** The part of the module's memory that takes the input of `run`. Its address is `inputStart`. */
   readonly input: Uint8Array
   readonly inputStart: number
   run(crc: number, at: number, end: number): number

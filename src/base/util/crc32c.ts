@@ -13,7 +13,7 @@ const long = createLongChecksum(table)
 /** From this size on, the faster loop saves more time than the copy to its memory costs. */
 const longBytesMin = 256
 const fold = createFold()
-/** From this size on, it saves more time than it costs. */
+/** From this size on, folding saves more time than it costs. */
 const foldedBytesMin = 2 * foldedBytes
 
 function buildTable(): Int32Array {

@@ -36,7 +36,7 @@ export const codes = {
   'job-failed': { retry: false, deterministic: true },
   // Users, roles and permissions.
   'permission-denied': { retry: false, deterministic: true },
-  /** Also when a request needs a user and has none. */
+  /** The user name is empty, or a request that needs a user has none. */
   'user-name-empty': { retry: false, deterministic: true },
   'user-exists': { retry: false, deterministic: true },
   'user-not-found': { retry: false, deterministic: true },

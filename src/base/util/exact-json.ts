@@ -1,8 +1,11 @@
 // JSON whose numbers keep their digits.
 
-/** Of valid JSON: a string or a number. */
+/** Matches each string and each number in valid JSON. */
 const literals = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
-/** A longer integer is rounded, because the conversion to a bigint takes quadratic time. */
+/**
+ * Matches an integer that may be unsafe. One of over 310 digits is left to be rounded, because converting it to a bigint takes
+ * quadratic time.
+ */
 const longInteger = /^-?\d{16,310}$/
 
 /** Whether the literal is an integer beyond the safe range of numbers. */
@@ -23,8 +26,8 @@ export function hasUnsafeInteger(text: string): boolean {
 }
 
 /**
- * Like `JSON.parse`, but each integer beyond the safe range becomes a bigint. So does one that a number would print alike,
- * because the value of that number is usually another one.
+ * Like `JSON.parse`, but each integer beyond the safe range becomes a bigint. That holds even if a number would print the same
+ * digits, because the exact value of that number usually differs.
  */
 export function parseExactJson(text: string): unknown {
   const value: unknown = JSON.parse(text)
@@ -37,7 +40,10 @@ export function looksLikeBigint(number: number): boolean {
   return Math.abs(number) > Number.MAX_SAFE_INTEGER && Math.abs(number) < 1e21
 }
 
-/** Like `JSON.stringify`, but a bigint has its digits, and a number of that size an exponent. So both keep their type. */
+/**
+ * Like `JSON.stringify`, but writes a bigint as its digits, and a number of that size with an exponent. So `parseExactJson` gives
+ * both their type back.
+ */
 export function printExactJson(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) => {
     if (typeof part === 'bigint') return JSON.rawJSON(`${part}`)

@@ -1,13 +1,13 @@
 import { QuorateError } from './errors.ts'
 
 /**
- * What a JSON value must have. A list has one element, the shape of all items. An object may have more fields, because later
- * releases add some; a name that ends with `?` may be missing.
+ * The structure that a JSON value must have. A list has one element, the shape of all items. An object may have more fields,
+ * because later releases add some; a name that ends with `?` may be missing.
  */
 export type JsonShape =
   'string' | 'number' | 'boolean' | readonly [JsonShape] | { readonly [name: string]: JsonShape }
 
-/** The value of a JSON text from another process. `what` names it in the error, `frame-malformed`. */
+/** Parses JSON from another process and checks its shape. Error `frame-malformed`, in whose text `what` names the value. */
 export function parseShaped<Value>(text: string | undefined, shape: JsonShape, what: string): Value {
   let value: unknown
   try {
@@ -20,7 +20,7 @@ export function parseShaped<Value>(text: string | undefined, shape: JsonShape, w
   return value as Value
 }
 
-/** Names the first part of `value` that lacks its shape. */
+/** Returns a text that names the first part of `value` that differs from `shape`, or undefined. */
 export function shapeProblem(value: unknown, shape: JsonShape, path: string): string | undefined {
   if (typeof shape === 'string') return typeof value === shape ? undefined : `${path} is no ${shape}`
   const isList = Array.isArray(shape)

@@ -2,7 +2,8 @@
 export function nearest(given: string, names: readonly string[]): string | undefined {
   const written = given.toLowerCase()
   const distanceMax = written.length < 6 ? 1 : 2
-  // The cost of a distance grows with both lengths, and it is never below their difference.
+  // Computing a distance costs the product of both lengths. It is never below their difference, so most names are ruled out
+  // first.
   const mayBeNear = (name: string): boolean =>
     Math.abs(name.length - written.length) <= distanceMax || isPrefixOfOther(written, name)
   const [best] = names

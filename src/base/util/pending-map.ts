@@ -2,7 +2,8 @@
  * A map for entries that come and go by the thousand, such as requests that wait for their responses.
  *
  * When V8 replaces the table of a Map, the old table keeps its entries and a link to the new one. Once one table is in the old
- * generation, that chain keeps all later values alive until a full collection. Here it keeps only empty boxes.
+ * generation, that chain keeps all later values alive until a full collection. Here each value is in a box that is emptied at its
+ * removal, so the chain keeps only empty boxes.
  */
 export class PendingMap<Key, Value> {
   readonly #boxes = new Map<Key, { value: Value | undefined }>()

@@ -3,7 +3,7 @@ type Class = { readonly prototype: object }
 /** What the copies of one class in a program know of each other. */
 interface Copies {
   exported: Class | undefined
-  /** Those that were loaded before it. */
+  /** The copies that were loaded before the exported one. */
   readonly early: Class[]
 }
 
@@ -28,7 +28,10 @@ export function shareClass(type: Class, name: string): void {
   else type.prototype.constructor = exported as never
 }
 
-/** The package exports this copy of a shared class. Programs may compare the `constructor` of any instance with it. */
+/**
+ * Declares this copy of a shared class to be the one that the package exports. It becomes the `constructor` of the instances of
+ * all copies, because programs may compare the two.
+ */
 export function exportClass(type: Class, name: string): void {
   const copies = copiesOf(name)
   copies.exported = type

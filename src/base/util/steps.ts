@@ -6,9 +6,9 @@ export type Steps<Result> = Generator<void, Result, void>
 
 /** A yield costs as much as a cheap item, so several items make one step. */
 const itemsPerStep = 16
-/** A longer string is a step of its own. */
+/** An item that is a longer string ends its step. */
 const shortStringSizeMax = 1_024
-/** So many items are sorted in one step. */
+/** How many items are sorted in one step. */
 const sortedRunSize = 1_024
 
 export function isSteps<Result>(work: Result | Steps<Result>): work is Steps<Result> {
@@ -25,7 +25,7 @@ export function* stepsOf<Result>(work: Result | Steps<Result>): Steps<Result> {
   return isSteps(work) ? yield* work : work
 }
 
-/** Passes the result to `next`. Work without steps stays without them, and so costs no generator. */
+/** Passes the result of `work` to `next`. If neither has steps, the result is returned directly, which saves a generator. */
 export function afterSteps<Result, Next>(
   work: Result | Steps<Result>,
   next: (result: Result) => Next | Steps<Next>,
@@ -41,7 +41,7 @@ function* continueWith<Result, Next>(
   return isSteps(rest) ? yield* rest : rest
 }
 
-/** The result, without a pause. */
+/** Runs all steps without a pause, and returns the result. */
 export function finish<Result>(work: Result | Steps<Result>): Result {
   if (!isSteps(work)) return work
   for (;;) {
@@ -66,7 +66,7 @@ function* afterPause<Result>(begun: Steps<Result>): Steps<Result> {
   }
 }
 
-/** Whether a loop should yield after this item, with which it has visited `count`. */
+/** Whether a loop should yield after `item`. `count` is the number of items visited, including this one. */
 export function endsStep(count: number, item: unknown): boolean {
   return count % itemsPerStep === 0 || (typeof item === 'string' && item.length > shortStringSizeMax)
 }

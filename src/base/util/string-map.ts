@@ -16,7 +16,7 @@ interface LongKey {
 export class StringMap<Value extends NonNullable<unknown>> implements Iterable<[string, Value]> {
   readonly #entries = new Map<string | LongKey, Value>()
   #longKeys: LongKey | undefined
-  /** Has the entries that were added after `#entries` was full. */
+  /** Holds the entries that were added after `#entries` was full. */
   #overflow: StringMap<Value> | undefined
   readonly #countMax: number
 

@@ -1,5 +1,5 @@
-// Times as programs print them, for flags and requests. The results are texts in the one form that `Date.parse` must understand.
-// For other forms, it guesses: CST is always in America, and February 30 is a day of March.
+// Parses times as programs print them, for flags and requests. The results are texts in the one form that `Date.parse` must
+// understand. For other forms `Date.parse` guesses: CST is always in America, and February 30 is a day of March.
 
 interface Time {
   /** Such as 2026-12-24T14:05:30.123+01:00. Further digits of the fraction are cut off. */
@@ -55,7 +55,10 @@ const forms = [
   `${weekday}${day} ${month} ${year} ${clock}${zone}`,
 ].map((form) => new RegExp(`^${form}$`, 'i'))
 
-/** Reads a day with a time of day. Undefined for any other text. `Date.parse` still has to check the range of the clock. */
+/**
+ * Parses a date with a time of day. Undefined for any other text. Hours and minutes out of range are left for `Date.parse` to
+ * refuse.
+ */
 export function readTime(text: string): Time | undefined {
   const words = text.trim().replace(/\s+/g, ' ')
   const fields = forms.map((form) => form.exec(words)?.groups).find((groups) => groups !== undefined)
@@ -65,7 +68,10 @@ export function readTime(text: string): Time | undefined {
   return { iso: `${date}T${time}${zoneOffset}`, hasZone: zoneOffset !== '' }
 }
 
-/** Reads what all machines understand alike: a time with its zone, or a day, which begins in UTC. Empty for any other text. */
+/**
+ * Returns the ISO form of a text that means the same on all machines: a time with its zone, or a date alone, which means midnight
+ * in UTC. Empty for any other text.
+ */
 export function readZonedTime(text: string): string {
   const time = readTime(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00Z` : text)
   return time?.hasZone ? time.iso : ''
@@ -91,7 +97,7 @@ function clockOf({ hour, minute, second = '00', fraction = '', half }: Fields): 
   return `${twoDigits(hours)}:${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}`
 }
 
-/** Empty without a zone, and undefined for an unknown one. */
+/** Returns the offset of the zone, such as +01:00. Empty without a zone, and undefined for an unknown one. */
 function offsetOf({ offsetHours, offsetMinutes = '00', zoneName }: Fields): string | undefined {
   if (offsetHours !== undefined) return `${offsetHours}:${offsetMinutes}`
   if (zoneName === undefined) return ''

@@ -1,6 +1,6 @@
 import { finish, isSteps, type Steps } from './steps.ts'
 
-/** Changes that have begun. One of the two methods ends them. */
+/** Changes that have begun, and end with either `commit` or `undo`. */
 export interface Transaction {
   commit(): void
   undo(): Steps<void>

@@ -30,7 +30,7 @@ export function readDurationMs(text: string): number | undefined {
   return sign === '-' ? -roundedMs : roundedMs
 }
 
-/** Bytes. Units are those of Kubernetes, in any case and with an optional B: G has 1000³ bytes, and Gi 1024³. */
+/** Parses a size to bytes. Units are those of Kubernetes, in any case and with an optional B: G has 1000³ bytes, and Gi 1024³. */
 export function readSize(text: string): number | undefined {
   const [, amount, unit = '', binary] = /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i)?)?b?\s*$/i.exec(text) ?? []
   if (amount === undefined) return undefined

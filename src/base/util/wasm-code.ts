@@ -28,11 +28,11 @@ export interface WasmFunction {
   readonly hasResult: boolean
   /** Further variables, numbered after the parameters. */
   readonly localCount: number
-  /** Without the final `end` opcode. */
+  /** The body of the function, without the final `end` opcode. */
   readonly code: readonly number[]
 }
 
-/** The types of this project do not have it. */
+/** The type libraries that this project compiles with do not declare `WebAssembly`. */
 declare const WebAssembly: {
   readonly validate: (code: Uint8Array) => boolean
   readonly Module: new (code: Uint8Array) => object
@@ -70,7 +70,7 @@ function section(id: number, elements: readonly (readonly number[])[]): number[]
   return [id, ...varint(content.length), ...content]
 }
 
-/** LEB128. As a signed number, it needs a last byte below 64. */
+/** Encodes unsigned LEB128. The result is also valid as a signed number only if its last byte is below 64. */
 export function varint(value: number): number[] {
   const bytes: number[] = []
   let rest = value
