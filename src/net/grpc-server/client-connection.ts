@@ -19,7 +19,7 @@ export interface ConnectionContext {
   readonly isTlsOptional: boolean
   /** Starts an HTTP/2 session on a paused socket. `received` was already read from it. */
   readonly startSession: (socket: Socket, received: Buffer, onBuffered: () => void) => Session
-  /** With it, a client of HTTP/2 gets no session: its connection is closed after this call. */
+  /** If set, a client of HTTP/2 gets no session: this function is called, and the connection is closed. */
   readonly refuseHttp2?: () => void
   /** Handles a connection of another protocol. The bytes read so far are back in the socket. */
   readonly onOtherProtocol: (socket: Socket) => void
@@ -33,7 +33,9 @@ export interface ConnectionContext {
 const countedBytesMin = 64 * 1024
 /** The first byte of a TLS connection: the type of a handshake record (RFC 8446, section 5.1). */
 const tlsHandshakeType = 22
-/** gRPC clients do not understand it, but some quote it in their errors. */
+/**
+ * The response to a client without TLS on a port that needs it. gRPC clients do not understand it, but some quote it in errors.
+ */
 const responseWithoutTls = [
   'HTTP/1.1 400 Bad Request',
   'connection: close',
@@ -84,7 +86,7 @@ export class ClientConnection {
     this.#socket.on('data', this.#context.startTls === undefined ? this.#onFirstBytes : this.#onHandshake)
   }
 
-  /** A new connection may take its place. */
+  /** Whether this connection may be closed to make room for a new one. */
   get isReplaceable(): boolean {
     if (this.#protocol === 'undecided') return true
     return this.#session?.isReplaceable === true
@@ -179,7 +181,7 @@ export class ClientConnection {
   readonly #onFirstBytes = (chunk: Buffer): void => {
     const received = this.#received === undefined ? chunk : Buffer.concat([this.#received, chunk])
     const count = Math.min(received.length, clientPreface.length)
-    // The HTTP/1 server refuses it.
+    // A TLS handshake on a port without TLS. It goes on to the HTTP/1 server, which refuses it.
     if (received[0] === tlsHandshakeType) this.#log('unexpected-tls')
     const isHttp2 = received.subarray(0, count).equals(clientPreface.subarray(0, count))
     if (isHttp2 && count < clientPreface.length) {

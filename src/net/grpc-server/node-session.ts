@@ -13,7 +13,7 @@ export type PerformServerHandshake = typeof import('node:http2').performServerHa
 export interface NodeSessionContext {
   readonly calls: Calls
   readonly logger: Logger
-  /** From `node:http2`, which is loaded only when used. */
+  /** The function of `node:http2`. It is passed in, because that module is loaded only when used. */
   readonly performServerHandshake: PerformServerHandshake
   readonly options: ServerOptions
   readonly connectionWindowBytes: number

@@ -22,9 +22,15 @@ import type { TurnQueue } from './turn-queue.ts'
 const outputBytesMax = 64 * 1024
 /** Bytes of one socket read. While reads are this large, libuv repeats them up to 32 times: 2 MiB of one client per turn. */
 const wholeReadBytes = 64 * 1024
-/** A read up to this size that opens no call is never held back. It has room for a few lease renewals and pings. */
+/**
+ * A read up to this size that opens no call is never held back for other protocols. It has room for a few lease renewals and
+ * pings.
+ */
 const renewalBytesMax = 128
-/** A call counts with this multiple of its start. Nothing measures its proposal, its response and the store, which cost more. */
+/**
+ * The scheduler is charged this multiple of the time that starting a call takes. The proposal, the response and the store cost
+ * more, but nothing measures them.
+ */
 const callCostFactor = 8
 /** Frames of one connection that are handled before others have their turn. Most slices take an eighth of a millisecond. */
 const framesPerSlice = 32
@@ -76,7 +82,7 @@ export class OwnSession implements Session, ConnectionListener {
   #isFlushDue = false
   /** The socket's write buffer is full. */
   #isBlocked = false
-  /** Written since the socket's write buffer was last empty. */
+  /** The bytes written since the socket's write buffer was last empty. */
   #writtenBytes = 0
   #reading: Reading = 'direct'
   /** When the socket was last read. */
@@ -100,7 +106,8 @@ export class OwnSession implements Session, ConnectionListener {
       else context.writeQueue.add(this)
     })
     socket.on('end', () => {
-      // The connection closes next. Its last requests must not depend on whether they had to wait.
+      // The connection closes next. Handle its queued requests now, so that whether they run does not depend on whether they had
+      // to wait.
       if (this.#reading === 'queued') this.continueReading()
     })
     socket.on('close', () => context.closeQueue.add(this))
@@ -222,7 +229,8 @@ export class OwnSession implements Session, ConnectionListener {
    */
   lost(): boolean {
     const nowMs = this.#context.time.monotonicMs()
-    // A call counts its age from its start, so its own guard would not know of a delay.
+    // A call counts its age from its start, so its own guard would not know that its bytes have waited. Delayed calls are dropped
+    // here.
     if (this.#reading === 'queued' && !this.#unstartedCalls(nowMs).isDelayed(nowMs) && this.#readSlice())
       return false
     this.#http2.lost()
@@ -233,7 +241,7 @@ export class OwnSession implements Session, ConnectionListener {
     return WriteGuard.ofCall(this.#context.time, { hasLeft: () => true }, nowMs - this.#receivedMs)
   }
 
-  /** Returns whether more frames may wait. */
+  /** Handles one slice of received frames. Returns whether more frames may wait. */
   #readSlice(): boolean {
     try {
       return this.#http2.receiveMore(this.#context.time.monotonicMs(), framesPerSlice)

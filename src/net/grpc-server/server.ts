@@ -132,7 +132,10 @@ function closeReplaceable(connections: Iterable<ClientConnection>): ClientConnec
   return undefined
 }
 
-/** Most large responses leave within their turn, so the budget is checked after it. */
+/**
+ * Returns a callback that enforces the memory budget once after the turn, because most large responses are sent within their
+ * turn.
+ */
 function enforceOncePerTurn(listener: ClientListener<ClientConnection>): ConnectionContext['onBuffered'] {
   let isScheduled = false
   return (connection) => {
@@ -236,7 +239,7 @@ function createHttp1Server(shared: Shared): Server {
     ...socketOptions,
     maxHeaderSize: limits.headerBytesMax,
     headersTimeout: limits.handshakeMs,
-    // Node's own limit has no exceptions.
+    // Node's own time limit cannot exempt a request, as `keepOpen` needs. The timer below replaces it.
     requestTimeout: 0,
     connectionsCheckingInterval: checkInterval(limits),
   }

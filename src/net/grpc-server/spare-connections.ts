@@ -2,7 +2,7 @@ import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { ClientConnection, type ConnectionContext } from './client-connection.ts'
 
-/** A further one replaces the oldest. */
+/** The most spare connections. A further one replaces the oldest. */
 const spareCountMax = 128
 
 /**

@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 
-/** The last item of a turn may exceed this time. */
+/** The time for the items of one turn. The last item may exceed it. */
 const turnMs = 0.3
 
 /** Spreads work on many connections over bulk turns, so that other connections are served in between. */

@@ -271,7 +271,7 @@ export class Call implements GrpcUnaryCall, StreamListener {
     return bytes < bytesMax
   }
 
-  /** Without a reason to wait, the callback runs after this turn. */
+  /** Registers the callback. If the call has send capacity already or is cancelled, the callback runs after this turn. */
   onSendCapacity(callback: () => void): void {
     assert(this.#sendCapacityCallback === undefined, 'a call waits for send capacity once at a time')
     this.#sendCapacityCallback = callback
@@ -346,7 +346,7 @@ export class Call implements GrpcUnaryCall, StreamListener {
     this.finish(grpcStatus.internal, 'internal error')
   }
 
-  /** The handler sees a cancelled call. */
+  /** Ends the call with UNAVAILABLE because the server shuts down. The handler sees a cancelled call. */
   shutDown(): void {
     this.finish(grpcStatus.unavailable, 'the server is shutting down')
     this.#cancel()
@@ -493,7 +493,7 @@ export class UnaryCall implements CallReader, OpenStream {
   readonly #handle: UnaryHandler
   readonly #limits: MessageLimits
   readonly #counts: MethodCounts
-  /** Has this call while it is open. Undefined unless the method is endless. */
+  /** The set that holds this call while it is open. Undefined unless the method is endless. */
   readonly #open: Set<OpenStream> | undefined
   #decoder: MessageDecoder | undefined
   #isStarted = false

@@ -202,7 +202,7 @@ class Planner {
   }
 }
 
-/** Adds the counts of each method to `all`. */
+/** Returns the methods, each with its own counts, and registers these counts in `all`. */
 function countedMethods(services: GrpcServices, all: CallCounts): ReadonlyMap<string, CountedMethod> {
   const methods = new Map<string, CountedMethod>()
   for (const [path, method] of services) {

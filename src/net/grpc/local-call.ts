@@ -17,7 +17,7 @@ export interface LocalCallOptions {
   /** "/package.Service/Method" */
   readonly path: string
   readonly metadata?: Metadata
-  /** Undefined: no deadline but those of the service. */
+  /** Undefined: the call has no deadline, apart from limits that the service sets itself. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -110,7 +110,7 @@ export class LocalCall implements CallStream {
     return Promise.resolve(undefined)
   }
 
-  /** Undefined until `next` has returned undefined. */
+  /** How the call has ended. Undefined while it is open or has unread messages. */
   get ending(): CallEnding | undefined {
     return this.#unread.length === 0 ? this.#ending : undefined
   }
@@ -216,7 +216,7 @@ export class LocalCall implements CallStream {
     if (this.#waiting !== undefined) this.#closeLater()
   }
 
-  /** Later, because the call may still be in the method that ended it. */
+  /** Closes after this turn, because the `Call` may still be inside the method that ended the stream. */
   #closeLater(): void {
     this.#defer(() => this.#close(undefined))
   }

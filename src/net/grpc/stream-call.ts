@@ -36,7 +36,7 @@ export class StreamCall implements GrpcStream, CallReader, OpenStream {
   readonly #counts: MethodCounts
   readonly #isEndless: boolean
   #handlers: GrpcStreamHandlers | undefined
-  /** Received while the stream is paused. The window of the stream limits it. */
+  /** The chunks that were received while the stream is paused. The stream's flow-control window limits their size. */
   #received: Uint8Array[] = []
   #receivedBytes = 0
   #isPaused = false
@@ -156,7 +156,10 @@ export class StreamCall implements GrpcStream, CallReader, OpenStream {
     this.#decoder.drop()
   }
 
-  /** A client that has half-closed still gets its whole response if it ends. Any other stream could stay open for ever. */
+  /**
+   * Ends the call, unless its client has half-closed and its response is finite: that call may complete. Any other could stay
+   * open for ever.
+   */
   shutDown(): void {
     if (!this.#hasEnded || this.#isEndless) this.#call.shutDown()
   }

@@ -76,7 +76,7 @@ export class ServerConnection {
   #prefaceBytes = 0
   #hasSettings = false
   #lastStreamId = 0
-  /** Received since the last WINDOW_UPDATE of the connection. */
+  /** The DATA bytes received since the last WINDOW_UPDATE of the connection. */
   #consumedBytes = 0
   #nowMs = 0
   /** `#lastStreamId` when the current call of `receive` or `receiveMore` began. */
@@ -144,7 +144,7 @@ export class ServerConnection {
     return this.#sender.output.take()
   }
 
-  /** The socket needs none of the taken bytes any more. */
+  /** Reports that the socket has finished with all taken bytes, so that their memory can be reused. */
   sent(): void {
     this.#sender.output.reuse()
   }
@@ -279,7 +279,7 @@ export class ServerConnection {
         this.#onContinuation(streamId)
         break
       default:
-        // Frames of unknown types are ignored (section 5.5), but not in any number.
+        // Frames of unknown types are ignored (section 5.5), but count against the rate limit.
         this.#countOverhead()
     }
   }

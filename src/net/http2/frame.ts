@@ -224,7 +224,10 @@ export class FrameWriter {
     return pieces
   }
 
-  /** The pieces that were taken may be overwritten. Their page is still in the CPU cache, and a new one would be zeroed first. */
+  /**
+   * Lets new frames overwrite the pieces that were taken. Their page is still in the CPU cache, and a new one would be zeroed
+   * first.
+   */
   reuse(): void {
     if (this.#size > 0) return
     this.#start = 0

@@ -368,7 +368,7 @@ export class HpackDecoder {
     if (list.isTooLarge) fields.length = at
   }
 
-  /** Section 6.3. */
+  /** Reads a dynamic table size update (section 6.3). */
   #resize(): void {
     const bytesMax = this.#integer(5)
     if (bytesMax > this.#limits.tableBytesMax) {
@@ -377,7 +377,7 @@ export class HpackDecoder {
     this.#table.resize(bytesMax)
   }
 
-  /** Section 6.1. */
+  /** Reads an indexed field (section 6.1). */
   #indexed(fields: string[]): void {
     const index = this.#fieldIndex()
     fields.push(this.#table.name(index) as string, this.#table.value(index) as string)
@@ -389,7 +389,7 @@ export class HpackDecoder {
     return index
   }
 
-  /** Section 6.2. */
+  /** Reads a literal field (section 6.2). */
   #literal(prefixBits: number, fields: string[], isInserted: boolean): void {
     const index = this.#integer(prefixBits)
     const name = index === 0 ? this.#string(false) : this.#table.name(index)
@@ -399,7 +399,7 @@ export class HpackDecoder {
     fields.push(name, value)
   }
 
-  /** Section 5.1. */
+  /** Reads an integer (section 5.1). */
   #integer(prefixBits: number): number {
     const prefixMax = (1 << prefixBits) - 1
     const prefix = this.#byte() & prefixMax
@@ -414,7 +414,7 @@ export class HpackDecoder {
     throw new HpackError('integer is too large')
   }
 
-  /** Section 5.2. */
+  /** Reads a string (section 5.2). */
   #string(isValue: boolean): string {
     const isCoded = ((this.#block[this.#position] ?? 0) & 0x80) !== 0
     const length = this.#integer(7)

@@ -44,7 +44,7 @@ export class ServerStream {
   #hasHeaders = false
   #wantsDrain = false
   #receiveWindow: number
-  /** Received since the last WINDOW_UPDATE. */
+  /** The DATA bytes received since the last WINDOW_UPDATE of this stream. */
   #consumedBytes = 0
   #isPaused = false
   /** The last frame of the request is being handled, or has been. */
@@ -308,7 +308,7 @@ export class Sender {
     this.#events.output()
   }
 
-  /** The client may send `bytes` more on this stream. */
+  /** Tells the client that it may send `bytes` more on this stream. */
   windowUpdate(stream: ServerStream, bytes: number): void {
     this.output.windowUpdate(stream.id, bytes)
     this.#events.output()
@@ -330,7 +330,7 @@ export class Sender {
     return this.#dataFrameCount
   }
 
-  /** The stream has `bytes` more to send, or its end. */
+  /** Records that the stream has `bytes` more to send, or its end, and sends what fits. */
   pending(stream: ServerStream, bytes: number): void {
     this.#pendingBytes += bytes
     const { queue, ending } = this.#responses
@@ -376,7 +376,7 @@ export class Sender {
     this.#pendingBytes -= stream.pendingBytes
   }
 
-  /** Section 6.9.1. */
+  /** Applies a WINDOW_UPDATE of the connection (section 6.9.1). */
   growWindow(increment: number): void {
     if (increment === 0) throw new ConnectionError(http2Error.protocolError, 'WINDOW_UPDATE of 0 bytes')
     this.#window += increment

@@ -2,9 +2,11 @@ import type { Listener, NodeBudget, Time } from '../../base/io/index.ts'
 
 /** The numbers and decisions of a protocol. `Client` is its object for one connection. */
 export interface ListenerPolicy<Client> {
-  /** It is read for each new connection. The node's budget lowers it if the process may open few files. */
+  /** The most connections, read anew for each connection. The node's budget lowers it if the process may open few files. */
   readonly connectionCountMax: number
-  /** For the buffers of all clients together. The node's budget lowers it on a small node, and while memory is short. */
+  /**
+   * The limit for the buffers of all clients together. The node's budget lowers it on a small node, and while memory is short.
+   */
   readonly bufferedBytesMax: number
   /** Time for clients to finish after `drain`. With 0, `stop` closes them without draining. */
   readonly stopGraceMs: number
@@ -63,7 +65,7 @@ export class ClientListener<Client> {
     return this.#clients.size
   }
 
-  /** Errors: those of `bind`. */
+  /** Opens a port whose connections count towards the shared limits. Errors: those of `bind`. */
   async listen<Socket>(options: PortOptions<Socket, Client>): Promise<Port<Client>> {
     const state: PortState<Client> = { clients: new Set(), onEmpty: undefined }
     const bound = await options.bind((socket) => {
@@ -146,7 +148,7 @@ export class ClientListener<Client> {
     if (this.#clients.size < this.connectionCountMax) return true
     const replaced = this.#policy.replace?.(this.clients())
     if (replaced === undefined) return false
-    // More connections may arrive before its socket reports the close.
+    // Remove it at once: more connections may arrive before its socket reports the close.
     this.#remove(replaced)
     return true
   }
