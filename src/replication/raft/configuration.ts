@@ -138,7 +138,9 @@ export class ConfigurationHistory {
     return false
   }
 
-  /** A truncation can restore only the newest configuration up to `commitIndex`. The older ones are dropped. */
+  /**
+   * Adds a configuration. Of those up to `commitIndex` it keeps only the newest, because a truncation can restore no older one.
+   */
   append(index: number, configuration: Configuration, commitIndex: number): void {
     assert(index > this.index, 'a new configuration has a higher index')
     this.#all.push({ index, configuration })

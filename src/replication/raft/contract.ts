@@ -98,10 +98,7 @@ export interface AppendResponse extends MessageBase {
   readonly hint: EntryId
   readonly forget: boolean
 }
-/**
- * `round` numbers the rounds that confirm leadership. `context` holds the state digest. Raft leaves it empty, and the
- * node fills it in when it sends the message.
- */
+/** `round` numbers the rounds that confirm leadership. The leader leaves `context` empty, and the response echoes it. */
 export interface Heartbeat extends MessageBase {
   readonly kind: 'heartbeat'
   readonly commit: number
@@ -378,9 +375,12 @@ export interface RaftNode extends RaftView {
    * installed; applying then continues after that snapshot. Log, votes and acknowledgements are not affected.
    */
   stateLost(): void
-  /** The disk is an old copy, so this node may have acknowledged anything. As after `lostEnd`, it waits for a leader. */
+  /**
+   * Reports that the disk is an old copy, so that this node may have forgotten any acknowledgement. As with `lostEnd`, it waits
+   * for a leader.
+   */
   forget(): void
-  /** After `forget`: no other voter has a more complete log than one that ends at `end`. */
+  /** After `forget`: reports that no voter has a more complete log than one that ends at `end`, which bounds what was lost. */
   boundLoss(end: LostEnd): void
   /** Appends a configuration with these voters in a later term, without a leader. The old voters must be unable to elect one. */
   force(voters: readonly NodeId[], term: number): void

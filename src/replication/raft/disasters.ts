@@ -6,7 +6,7 @@ import type { Core } from './core.ts'
 import { becomeFollower } from './election.ts'
 import { createEntry } from './log.ts'
 
-/** An old copy does not even know the term of what it has lost. */
+/** The lost end of an old copy, which does not even know the term of what it has lost. */
 const unknownEnd: LostEnd = { term: Number.MAX_SAFE_INTEGER, index: Number.MAX_SAFE_INTEGER }
 
 export function forget(core: Core): void {
@@ -19,7 +19,7 @@ export function boundLoss(core: Core, end: LostEnd): void {
   if (core.lostEnd?.term === unknownEnd.term) core.lostEnd = end
 }
 
-/** The new entry makes this log the most complete one, so this node wins the next election. */
+/** Implements `RaftNode.force`. The new entry makes this log the most complete one, so this node wins the next election. */
 export function force(core: Core, voters: readonly NodeId[], term: number): void {
   assert(term > core.term && voters.includes(core.id), 'a node forces a later term, in which it votes')
   becomeFollower(core, { term, leader: noNode }, 'has lost the majority of its group for good')

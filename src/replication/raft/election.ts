@@ -14,9 +14,9 @@ import { failReads } from './read-index.ts'
 import { appendAsLeader, syncPeers } from './replication.ts'
 import { isAsComplete, mayVoteFor, noteLogEnd } from './vote-block.ts'
 
-/** Each tick in which a node stores its vote lets it wait this many more for the votes of the others. */
+/** Each tick that a node spends storing its own vote adds this many ticks to its wait for the votes of the others. */
 const ticksPerStoringTick = 2
-/** In election timeouts: the longest wait for those votes. */
+/** The longest wait for those votes, in election timeouts. */
 const voteWaitMax = 10
 
 /**
@@ -62,7 +62,7 @@ export function handleDown(core: Core, id: NodeId): void {
 /** Requests votes if this node may campaign, whatever its election timeout. */
 function startElection(core: Core, cause: string): void {
   if (core.lostEnd !== undefined) {
-    // Its log end would tell a node with a cut tail that it has no later entries.
+    // It sends no vote request either: a node with a cut tail would conclude from its log end that it never had later entries.
     dropLeader(core, `${cause} and has lost entries`)
   } else if (!mayVoteFor(core, core.log.end())) {
     // The lost tail may contain the entry that made this node a voter, so it shows its log end even as a non-voter.
@@ -202,7 +202,7 @@ function isUpToDate(core: Core, request: VoteRequest): boolean {
   return isSameHistory(core, request.from, end) && isAsComplete(end, core.log.end())
 }
 
-/** Equal index and term with different chains mean that one of the two logs is damaged. */
+/** Returns false, and reports corruption, if this log has the index and term of `end` with another chain. */
 function isSameHistory(core: Core, peer: NodeId, end: EntryId): boolean {
   const { index, term } = end
   const own = core.log.endAt(index)

@@ -100,7 +100,7 @@ export function handleStateLost(core: Core): void {
 /** Replaces the state with a committed snapshot. Applying continues after it, with the entries of the existing log. */
 function restoreState(core: Core, snapshot: SnapshotMetadata): void {
   const { end } = snapshot
-  // The log has no entries that directly follow this snapshot.
+  // A snapshot before the base of the log is useless, because the entries that directly follow it are gone.
   if (end.index < core.log.base.index) return
   const own = core.log.endAt(end.index)
   if (own !== undefined && (own.term !== end.term || own.chain !== end.chain)) {

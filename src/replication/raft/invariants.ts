@@ -152,7 +152,10 @@ export function checkCommitted(node: RaftView, committed: CommittedLog): void {
   assert(openCount <= 1, () => `the log of node ${id} has at most one uncommitted configuration`)
 }
 
-/** A chain checksum covers all earlier entries, so a later one stands in for one that had left the memory of its node. */
+/**
+ * Whether the node has the committed entry at `index`. A chain checksum covers all earlier entries, so a later entry proves it if
+ * that one has left memory.
+ */
 function hasCommittedEntry(node: RaftView, committed: CommittedLog, index: number): boolean {
   if (index > committed.lastIndex) return false
   if (node.endAt(index)?.chain === committed.chainAt(index)) return true
@@ -252,7 +255,7 @@ interface Observation {
 export class InvariantChecker implements CommittedLog {
   readonly #leaders = new Map<number, NodeId>()
   readonly #votes = new Map<string, NodeId>()
-  /** Starts with index 1. */
+  /** The committed entries. The first has index 1. */
   readonly #committed: CommittedEntry[] = []
   readonly #observations = new Map<NodeId, Observation>()
   readonly #forced = new Set<number>()

@@ -349,7 +349,7 @@ export class PendingStorage {
   takeOperations(log: RaftLog, state: HardState, messages: readonly Message[]): StorageOperation[] {
     const snapshot = this.#stateSnapshot
     if (snapshot === undefined) return this.#takeWrites(log, state, messages)
-    // The state comes last, because no vote and no acknowledgement depends on it.
+    // The install of the state comes last, because no vote and no acknowledgement depends on it.
     const isWriteDue = messages.length > 0 || this.#isWriteDue(log, state.term, state.vote)
     const writes = isWriteDue ? this.#takeWrites(log, state, messages) : []
     this.#stateSnapshot = undefined

@@ -1,6 +1,7 @@
 /**
- * A node whose log has lost entries to damage. It may have acknowledged them, so it votes as if it still had them: `lostEnd`
- * takes the place of its log end. There is no time limit, because a leader without these entries would lose acknowledged writes.
+ * The rules for a node whose log has lost entries to damage. It may have acknowledged them, so it votes as if it still had them:
+ * `lostEnd` takes the place of its log end. There is no time limit, because a leader without these entries would lose
+ * acknowledged writes.
  *
  * The restriction ends when the durable log is as complete as `lostEnd`. That bound can be too high, and the log of a quiet group
  * may never reach it. But the leader has every entry that an acknowledgement of this node can help to commit, so its log end is a

@@ -306,8 +306,9 @@ function applied(core: Core, index: number): void {
 }
 
 /**
- * The window of a quiet group would fill for days. Its size would not even bound the memory, because a payload is a view on the
- * bytes that arrived with it, which can be a thousand times as many.
+ * Drops entries from the window that were applied long ago. The window of a quiet group would otherwise fill for days. Its size
+ * limit would not even bound the memory, because a payload is a view on the bytes that arrived with it, which can be a thousand
+ * times as many.
  */
 function dropOldEntries(core: Core): void {
   const { windowAge, appliedIndex } = core
@@ -413,7 +414,7 @@ function takeReady(core: Core): Ready {
   }
 }
 
-/** Entries that this node requested to apply them: committed, durable, and no longer in memory. */
+/** Accepts the entries that this node has read from disk to apply them: committed, durable, and no longer in memory. */
 function takeEntriesRead(core: Core, entries: readonly Entry[]): void {
   if (!core.isReadingBack) return
   const first = entries[0]

@@ -12,7 +12,7 @@ export class Progress {
   readonly #inflightMax: number
   /** The last index of each append in flight, in ascending order. */
   #inflight: number[] = []
-  /** Those of them that were read from disk, with the size of their payloads. */
+  /** The appends in flight that were read from disk, with the size of their payloads. */
   #fromDisk: { readonly last: number; readonly bytes: number }[] = []
   #state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   #match = 0

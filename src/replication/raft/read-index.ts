@@ -36,7 +36,8 @@ export function handleReadIndexResponse(core: Core, response: ReadIndexResponse)
   const { forward } = core.reads
   if (forward === undefined || forward.number !== response.request) return
   core.reads.forward = undefined
-  // Otherwise the reads would wait for the next append or heartbeat.
+  // The read index is committed, so the commit index may advance. Otherwise the reads would wait for the next append or
+  // heartbeat.
   core.commitIndex = Math.max(core.commitIndex, Math.min(response.index, core.verifiedIndex))
   for (const { request } of forward.waiting) {
     core.outbox.readStates.push({ request, index: response.index })

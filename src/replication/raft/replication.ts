@@ -15,7 +15,7 @@ import { Progress } from './progress.ts'
 
 /** A read from disk waits for several turns of a busy leader, so it fetches the entries of several appends. */
 const appendsPerRead = 4
-/** Many small entries take long to check and to encode. */
+/** The most entries in one read from disk, because many small entries take long to check and to encode. */
 const entriesPerReadMax = 8192
 /** Bytes from disk in flight, in full appends. The disk is faster than the peer, so more would only wait in its memory. */
 const inflightFromDiskMax = 16
@@ -271,8 +271,8 @@ function sendNext(core: Core, id: NodeId, peer: Progress): boolean {
 }
 
 /**
- * A repeated probe carries one entry. It is repeated with every heartbeat, and a peer that installs a snapshot responds only to
- * those, for many seconds.
+ * Returns the size limit of the next append. A repeated probe carries only one entry: it is sent with every heartbeat, and a peer
+ * that installs a snapshot responds only to heartbeats, for many seconds.
  */
 function appendBytesFor(core: Core, peer: Progress): number {
   return peer.hasProbed ? 0 : core.options.appendBytesMax
@@ -315,7 +315,7 @@ function requestEntries(core: Core, id: NodeId, peer: Progress): void {
   const roomByBytes = inflightFromDiskMax - Math.floor(peer.bytesFromDisk / appendBytesMax)
   const room = peer.state === 'probe' ? 1 : Math.min(inflightMax - peer.inflight, roomByBytes)
   if (room <= 0) {
-    // The appends in flight may be lost. Then the peer refuses an empty one that follows them.
+    // The appends in flight may be lost. An empty append finds out, because the peer then refuses it.
     if (peer.isPingDue) sendAppend(core, { id, peer }, present(peer.sentEnd, 'appends are in flight'), [])
     return
   }
@@ -323,7 +323,8 @@ function requestEntries(core: Core, id: NodeId, peer: Progress): void {
   core.outbox.logReads.push({
     to: id,
     first: peer.next,
-    // Into the window, whose start moves on during the read. A read that ended there would never reach it.
+    // The read reaches into the window, because the window's start moves on meanwhile. Reads that ended there would never catch
+    // up.
     end: Math.min(core.storage.durableIndex + 1, peer.next + entriesPerReadMax),
     bytesMax: Math.min(room, appendsPerRead) * appendBytesFor(core, peer),
   })

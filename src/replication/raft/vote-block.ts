@@ -28,7 +28,7 @@ export function mayVoteFor(core: Core, end: EntryId): boolean {
   const { current } = core.configurations
   // A new node that lost its first entries does not know the voters.
   if (current.voters.length === 0) return false
-  // This node and the voters that it has not seen could have committed a lost entry.
+  // No vote while this node and the voters whose log ends it has not seen are a quorum: they could have committed a lost entry.
   if (hasQuorum(current, (voter) => voter === id || !logEnds.has(voter))) return false
   for (const shown of logEnds.values()) if (!isAsComplete(end, shown)) return false
   return true
