@@ -9,7 +9,7 @@ export function damaged(path: string, range: { first: number; end: number }, wha
   return new QuorateError('data-damaged', `${path}, bytes [${range.first}, ${range.end}): ${what}. ${advice}`)
 }
 
-/** The text of an error, for a node that repairs the damage itself. */
+/** Returns the text of a `damaged` error without its advice, for a node that repairs the damage itself. */
 export function withoutAdvice({ message }: QuorateError): string {
   return message.replace(`. ${advice}`, '')
 }

@@ -104,7 +104,7 @@ export class GroupLog {
     this.#isExtentOpen = false
   }
 
-  /** The record that ends a drop is durable. */
+  /** Ends a drop, when the record that resets the log is durable. */
   dropped(): void {
     this.tombstone = {
       ...present(this.tombstone, 'only a drop resets a log to its start'),
@@ -186,7 +186,7 @@ export function encodeGroupTable(groups: ReadonlyMap<number, GroupLog>): Uint8Ar
   return writer.copy()
 }
 
-/** The first segment of a log has an empty table. Error `frame-malformed`. */
+/** Decodes a group table. That of the first segment of a log has no bytes. Error `frame-malformed`. */
 export function decodeGroupTable(bytes: Uint8Array): { group: number; base: EntryId; end: EntryId }[] {
   if (bytes.length === 0) return []
   const reader = new ByteReader(bytes)

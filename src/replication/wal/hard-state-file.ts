@@ -55,7 +55,7 @@ interface Pair {
   writeSequence: number
   /** The copy to write next, 0 or 1. Never the one written last, because that may be the only whole one. */
   nextCopy: number
-  /** Equals `writeSequence` when both copies of that save are written. */
+  /** The sequence of the last save whose two copies are both written. It equals `writeSequence` unless a save is under way. */
   finishedSequence?: number
 }
 
@@ -68,7 +68,7 @@ export class HardStateFile {
   syncCount = 0
   readonly #disk: Disk
   #file: DiskFile
-  /** The open file has lost its name, so no start would find it. The next save puts a copy there. */
+  /** Whether somebody has removed the open file, so that no start would find it. The next save puts a copy in its place. */
   #isRemoved = false
   readonly #ids: Ids
   readonly #pairs = new Map<number, Pair>()
@@ -81,7 +81,10 @@ export class HardStateFile {
     this.#ids = ids
   }
 
-  /** Errors: `data-damaged`, `data-wrong-cluster`, `format-unsupported`, and those of the disk. */
+  /**
+   * Opens or creates the file, and returns its states. Errors: `data-damaged`, `data-wrong-cluster`, `format-unsupported`, and
+   * those of the disk.
+   */
   static async open(
     disk: Disk,
     path: string,
@@ -150,7 +153,10 @@ export class HardStateFile {
     return this.#file.close()
   }
 
-  /** The copy gets the name when it is complete, because a start would take a missing pair for a group that has never voted. */
+  /**
+   * Recreates the removed file from its open descriptor. The copy gets the name only when it is complete, because a start would
+   * take a missing pair for a group that has never voted.
+   */
   async #putBack(): Promise<void> {
     const [disk, old, { path }] = [this.#disk, this.#file, this]
     const bytes = new Uint8Array(await old.size())
@@ -191,7 +197,7 @@ export class HardStateFile {
     return states
   }
 
-  /** Returns undefined for a pair whose first save did not end. */
+  /** Returns the newer valid copy of a pair, or undefined if the first save of the pair did not end. */
   #newestCopy(
     bytes: Uint8Array,
     number: number,

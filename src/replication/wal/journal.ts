@@ -72,7 +72,7 @@ export class Journal implements WriteAheadLog {
   readonly #groups: Map<number, GroupLog>
   readonly #queuedGroups = new Map<number, QueuedGroup>()
   readonly #encoder = new BatchEncoder()
-  /** In the order of the calls. The callers bound it; `gauges.queuedBytes` shows its size. */
+  /** The waiting operations, in the order of the calls. The callers bound the queue; `gauges.queuedBytes` shows its size. */
   #queue: Operation[] = []
   #running: Promise<void> | undefined
   #failure: Error | undefined
@@ -91,7 +91,7 @@ export class Journal implements WriteAheadLog {
       logger: parts.options.logger,
       groups: this.#groups,
       save: (groups) => this.#saveAgain(groups),
-      // The groups notice a failure with their own writes.
+      // An error is ignored here, because the groups notice it with their own writes.
       wake: () => void this.noteEnds(() => true).catch(() => undefined),
     })
     this.#removeUnneeded()
@@ -220,7 +220,7 @@ export class Journal implements WriteAheadLog {
     for (const { group: id, end, hardState } of this.#groups.values()) {
       if (hardState.term === 0 || !isChosen(id)) continue
       const group = this.#queuedGroup(id)
-      // A queued entry shows the end as well.
+      // A group with a queued change needs no note, because that record shows its end too.
       if (group.queuedEnd !== end.index || group.queuedChain !== end.chain) continue
       const baseChange = { kind: recordKind.truncate, base: end }
       notes.push(this.#enqueue({ ...noChange, group, baseChange, bytes: recordHeaderBytes }))
@@ -286,7 +286,7 @@ export class Journal implements WriteAheadLog {
     group.queuedChain = undefined
   }
 
-  /** Checks what recovery would reject, while the cause is still known. */
+  /** Queues an entry. It asserts what recovery would check, so that a bug fails here, where its cause is still known. */
   #queueEntry(group: QueuedGroup, entry: Entry): void {
     assert(entry.index === group.queuedEnd + 1, 'the entries of a group have no gap')
     assert(entry.term <= group.queuedTerm, 'the term of an entry is not above the term of the hard state')

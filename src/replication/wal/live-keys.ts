@@ -21,7 +21,10 @@ export interface LiveKeysFile {
 const magic = utf8Encode('QUORKEYS')
 const version = 1
 const stateStart = 16
-/** Large, because the node does nothing else meanwhile, and on a busy machine each read and write waits for its turn. */
+/**
+ * The size of each read and write. It is large, because the node does nothing else meanwhile, and on a busy machine each
+ * operation waits for its turn.
+ */
 const partBytes = 8 * 1024 * 1024
 
 /** Writes the file without a sync: the next start can do without it. For `onWritten` see `writeChunks`. */
@@ -40,7 +43,10 @@ export async function writeLiveKeys(
   }
 }
 
-/** Calls `onChunk` for each chunk and reuses its memory. Returns why the chunks are useless: the file is damaged or outdated. */
+/**
+ * Calls `onChunk` for each chunk, whose memory is then reused. Resolves with undefined on success, or with the reason why the
+ * chunks are useless: the file is damaged or outdated.
+ */
 export async function readLiveKeys(
   { disk, path }: LiveKeysFile,
   state: Uint8Array,

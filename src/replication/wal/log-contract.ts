@@ -79,7 +79,10 @@ export interface WriteAheadLog {
     end: number,
     bytesMax: number,
   ): Promise<{ previous: EntryId; entries: Entry[] }>
-  /** About the bytes that all groups have written since this entry, or since the group's first if it is released. */
+  /**
+   * Returns about how many bytes all groups have written since the entry at `index`. If that entry is released, it counts from
+   * the group's first entry.
+   */
   bytesAfter(group: number, index: number): number
   /** Releases the entries up to `base`. A snapshot at `base` must be durable. Segments are removed in the background. */
   release(group: number, base: EntryId): Promise<void>
@@ -92,7 +95,9 @@ export interface WriteAheadLog {
   beginDrop(group: number): Promise<void>
   /** Empties the log after `beginDrop`, so that it keeps no segment. The next entry has index 1. Error `disk-full`. */
   finishDrop(group: number): Promise<void>
-  /** The tail that was cut has proved durable. Saves `endBeforeCut` of the group as its `lostEnd`, also in `recovered`. */
+  /**
+   * Records that a tail which was cut had been durable: saves `endBeforeCut` of the group as its `lostEnd`, also in `recovered`.
+   */
   beginLoss(group: number): Promise<void>
   /** The log of the group has its lost entries again. Resolves when `lostEnd` is cleared on disk. */
   endLoss(group: number): Promise<void>
@@ -113,7 +118,7 @@ export interface LogDamage {
   readonly paths: readonly string[]
   /** The index up to which the group must release its log; 0 if it need not. */
   endOf(group: number): number
-  /** The segments and the hard states. */
+  /** Returns the segments and the hard-state file as parts for the scrub. */
   parts(): readonly StoredPart[]
 }
 
@@ -122,14 +127,16 @@ export type Pace = (bytes: number) => Promise<void>
 
 /** A file that a scrub can check. */
 export interface StoredPart {
-  /** It stays the same across a restart. */
+  /** The name of the part, which stays the same across a restart. */
   readonly name: string
-  /** Verifies all checksums, and starts a repair. `damaged`: that has not ended. A file that was removed is intact. */
+  /**
+   * Verifies all checksums, and starts a repair if one is wrong. `damaged`: the repair has not ended. A removed file is intact.
+   */
   check(pace: Pace): Promise<'intact' | 'repaired' | 'damaged'>
 }
 
 export interface LogGauges {
-  /** The end of the journal: the number of its segment above 32 bits for the byte. Only a cut tail lowers it. */
+  /** The end of the journal, as segment number << 32 | byte position. Only a cut tail lowers it. */
   readonly position: bigint
   readonly segments: number
   readonly bytes: number

@@ -19,8 +19,8 @@ export interface OpenLogDamageOptions {
 }
 
 /**
- * Damage in the log of a running node. The states of its groups are whole, so it needs no peer: the journal starts a segment,
- * each group saves a snapshot and releases its older entries, and the damaged segment is removed like any other.
+ * Damage in the log of a running node. The states of its groups are whole, so the repair needs no peer: the journal starts a new
+ * segment, each group saves a snapshot and releases its older entries, and the damaged segment is removed like any other.
  */
 export class OpenLogDamage implements LogDamage {
   /** The newest damaged segment; 0 if there is none. Nothing is appended to it any more. */

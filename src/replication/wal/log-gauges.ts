@@ -2,7 +2,7 @@ import type { HardStateFile } from './hard-state-file.ts'
 import type { LogGauges } from './log-contract.ts'
 import type { SegmentedLog } from './segmented-log.ts'
 
-/** Up to 1 ms, 2 ms, 4 ms and so on to 8 s, and longer. */
+/** The number of buckets for write times: up to 1 ms, 2 ms, 4 ms and so on to 8 s, and longer. */
 const writeTimeCounts = 15
 
 export class Gauges implements LogGauges {

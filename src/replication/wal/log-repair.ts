@@ -10,9 +10,9 @@ import { readEntries } from './read-entries.ts'
 import type { SalvagedGroup } from './salvaged-group.ts'
 import { openWriteAheadLog } from './write-ahead-log.ts'
 
-/** What the log cannot know about its groups. */
+/** What a repair must know about the groups, and cannot read from the log. */
 export interface OtherCopies {
-  /** The end of an intact snapshot of the group with an index from `first` to `last`. */
+  /** Returns the end of an intact snapshot of the group with an index from `first` to `last`, or undefined. */
   findSnapshot(group: number, first: number, last: number): Promise<EntryId | undefined>
   /** Whether another node has the entries of the group. `configuration` is the last one that the log still has. */
   isReplicated(group: number, configuration: Configuration | undefined): Promise<boolean>
@@ -69,7 +69,8 @@ async function writeNewLog(
   needed: readonly SalvagedGroup[],
 ): Promise<void> {
   const options = { ...old, disk: diskOfNewLog(old.disk), logger: { log: () => undefined }, maybe: undefined }
-  // The peers would take a journal that goes back for an old copy of the disk.
+  // The new journal continues the numbers of the old one. The peers would take a position that goes back for an old copy of the
+  // disk.
   const sequences = [...salvage.segments, ...salvage.groups.map(({ saved }) => saved.syncedThrough)]
   const firstSequence = 1 + Math.max(0, ...sequences.map(({ sequence }) => sequence))
   const log = await openWriteAheadLog({ ...options, firstSequence })
@@ -99,7 +100,7 @@ async function copyEntries(
   for (let last = kept.base; last.index < kept.end.index;) {
     const range = { first: last.index + 1, end: kept.end.index + 1, bytesMax: copyBytes }
     const { entries } = await readEntries(files, kept, range)
-    // A truncation in a gap can leave old entries behind a new base.
+    // A truncation that was lost in a gap can leave old entries that do not follow the new base. These are not copied.
     if (isAffected && !follows(group, last, entries[0])) return
     await log.write({ group, hardState, truncateAfter: undefined, entries })
     last = present(entries.at(-1), 'a read returns an entry')

@@ -1,4 +1,4 @@
-/** Reads a journal that recovery has refused, and finds out what each group has lost. Writes nothing. */
+/** What could be read from a journal that recovery has refused, and what each group has lost. */
 import type { DiskFile } from '../../base/io/index.ts'
 import { decodeConfiguration } from '../raft/index.ts'
 import { decodeGroupTable } from './group-log.ts'
@@ -20,8 +20,9 @@ export interface Salvage {
 const chunkBytes = 1024 * 1024
 
 /**
- * Undefined if damaged bytes and missing segments do not explain the files. Then nobody knows which of them are right. Errors:
- * `data-damaged` for the hard states, `data-wrong-cluster`, `format-unsupported`, and those of the disk.
+ * Reads a damaged journal, and writes nothing. Returns undefined if damaged bytes and missing segments do not explain the files,
+ * because then nobody knows which of them are right. Errors: `data-damaged` for the hard states, `data-wrong-cluster`,
+ * `format-unsupported`, and those of the disk.
  */
 export async function salvageLog(options: WriteAheadLogOptions): Promise<Salvage | undefined> {
   const { disk, directory } = options
@@ -32,7 +33,7 @@ export async function salvageLog(options: WriteAheadLogOptions): Promise<Salvage
   const segments = await findSegments(options)
   if (segments === undefined) return undefined
   const scan = new Scan(options, states)
-  // The oldest segment continues those that were removed.
+  // The scan begins with a gap, because the segments before the oldest one were removed.
   scan.gap()
   for (const segment of segments) await scan.read(segment, segment === segments.at(-1))
   const groups = [...scan.groups.values()]
@@ -68,7 +69,8 @@ class Scan {
       const file = await this.#options.disk.open(segment.path, { create: false })
       await this.#readRecords(file, segment, isNewest).finally(() => file.close())
     }
-    // Without its checksum, the records of the newest segment would pass for a torn tail.
+    // Records may be missing if the segment has no known checksum (`start` is 0) or end. Without this gap, the unreadable records
+    // of the newest segment would pass for a torn tail.
     if (segment.start === 0 || (!isNewest && !segment.isEndKnown)) this.gap()
   }
 
@@ -117,7 +119,7 @@ class Scan {
 
   #record(header: RecordHeader, place: RecordPlace | undefined): void {
     const { kind, index, term, chain } = header
-    // A term is saved before the first record of its group.
+    // Every group with a record has a hard state, because its term is saved before its first record.
     const group = this.groups.get(header.group)
     this.#batchEnd = header.batchEnd
     if (group === undefined) this.isConsistent = false

@@ -33,7 +33,7 @@ export function diskOfNewLog(disk: Disk): Disk {
   }
 }
 
-/** The new log must be durable. */
+/** Puts the new log in the place of the old one. The new log must be durable. */
 export async function swapLogs(log: LogDirectory): Promise<void> {
   await removeDamagedLog(log)
   await rename(log, [hardStateName], (name) => name + damagedEnding)

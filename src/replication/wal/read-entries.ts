@@ -26,7 +26,10 @@ interface Span {
   limit: number
 }
 
-/** With these, a read of the log for a peer is one read of the disk. The margin is for the records around the range. */
+/**
+ * The limit of one chunk, with which a read of the log for a peer takes one read of the disk. The margin is for the records
+ * around the range.
+ */
 const chunkBytesMax = 4 * 1024 * 1024
 const marginBytes = 192 * 1024
 

@@ -22,13 +22,13 @@ export interface RecordPlace {
  */
 export class SalvagedGroup {
   readonly saved: SavedState
-  /** Of the last configuration entry that could be read. */
+  /** The last configuration that could be read from the group's entries. */
   configuration: Configuration | undefined
   /** The entries since the last missing one. Its end is the end of the log. */
   #run: GroupLog
   /** The log before its first missing entry. Undefined while none is missing. */
   #prefix: GroupLog | undefined
-  /** No gap has followed the last record that showed the end of the log. */
+  /** Whether the end of the log is certain: no gap has followed the last record that showed it. */
   #isEndKnown = true
 
   constructor(saved: SavedState) {
@@ -45,12 +45,15 @@ export class SalvagedGroup {
     return this.#run.end
   }
 
-  /** The first index of a snapshot that would replace all missing entries. Undefined if none is known to be missing. */
+  /**
+   * The last index that is missing, so that a snapshot there or later would replace all missing entries. Undefined if none is
+   * known to be missing.
+   */
   get lastMissingIndex(): number | undefined {
     return this.#prefix === undefined ? undefined : this.#run.base.index
   }
 
-  /** Undefined if the log provably has all its entries. */
+  /** An upper bound for the end of the log before the damage. Undefined if the log provably has all its entries. */
   get lostEnd(): LostEnd | undefined {
     const { hardState, lostEnd: before } = this.saved
     // No entry has a later term than the hard state.
@@ -60,23 +63,23 @@ export class SalvagedGroup {
     return before !== undefined && isAsComplete(before, this.end) ? before : { term, index }
   }
 
-  /** This damage has cost the group entries, or may have. */
+  /** Whether this damage has cost the group entries, or may have. */
   get isAffected(): boolean {
     return !this.#isEndKnown || this.#prefix !== undefined
   }
 
   gap(): void {
-    // A term is saved before the first entry.
+    // A group without a term can have lost nothing, because a term is saved before the first entry.
     this.#isEndKnown = this.saved.hardState.term === 0
     this.skip()
   }
 
-  /** A record of any group cannot be read. No extent may span it. */
+  /** Ends the current extent, because a record of some group cannot be read, and no extent may span that. */
   skip(): void {
     this.#run.truncate(this.#run.end)
   }
 
-  /** `place` is undefined if only the header of the entry is known. */
+  /** Applies an entry record. `place` is undefined if only the header of the entry is known. */
   entry(header: RecordHeader, place: RecordPlace | undefined): boolean {
     const follows = isConsistent(this.#run, header)
     if (!follows && this.#isEndKnown) return false
@@ -90,7 +93,7 @@ export class SalvagedGroup {
   truncate(after: EntryId): boolean {
     const { base, end } = this.#run
     if (this.#isEndKnown && after.index > end.index) return false
-    // A gap may have replaced the entries before the end.
+    // After a gap, only a truncation at the known end fits the run, because the gap may have replaced the entries before it.
     const isInRun = this.#isEndKnown ? after.index >= base.index : isSameEntry(after, end)
     if (isInRun) this.#run.truncate(after)
     else this.#startRun(after)
@@ -118,7 +121,7 @@ export class SalvagedGroup {
     this.#isEndKnown = true
   }
 
-  /** The row of the group in the table of a segment. Without a row, the log is empty. */
+  /** Applies the group's row in the table of a segment. Without a row, the log is empty. */
   table({ base, end }: { base: EntryId; end: EntryId } = { base: logStart, end: logStart }): boolean {
     if (!isSameEntry(end, this.#run.end)) {
       if (this.#isEndKnown) return false

@@ -13,7 +13,7 @@ import {
 } from './segmented-log.ts'
 
 export interface SalvagedSegment extends Segment {
-  /** Undefined if the header is damaged. */
+  /** The group table in the header. Undefined if the header is damaged. */
   readonly preamble: Uint8Array | undefined
   /** `end` is from the header of the next segment. Otherwise it is the size of the file. */
   readonly isEndKnown: boolean
@@ -22,12 +22,12 @@ export interface SalvagedSegment extends Segment {
 interface FoundFile {
   readonly size: number
   readonly header: SegmentHeader | undefined
-  /** Undefined if even the records cannot tell. */
+  /** Where the records start, and the header checksum that seeds theirs. Undefined if neither header nor records tell. */
   readonly seed: { readonly start: number; readonly checksum: number } | undefined
 }
 
 const chunkBytes = 1024 * 1024
-/** More missing files than this are no damage, but a wrong name. */
+/** If more segments than this seem to be missing, a file has a wrong name. That is not treated as damage. */
 const missingSegmentsMax = 10_000
 
 /**
@@ -83,8 +83,9 @@ async function examine(options: SegmentedLogOptions, name: string): Promise<Foun
 }
 
 /**
- * The checksum of a damaged header is still the last field before the first record, unless that very field was hit. Then it is
- * the checksum of the other fields. Only the right one makes that record valid.
+ * Finds the start and the seed of the records after a damaged header. The seed, the header's checksum, is still the last field
+ * before the first record, unless that very field was hit. Then it is the checksum of the other fields. Only the right seed makes
+ * the first record valid.
  */
 async function guessSeed(file: DiskFile): Promise<FoundFile['seed']> {
   const bytes = await readAt(file, 0, chunkBytes)

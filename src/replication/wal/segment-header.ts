@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter, crc32c, QuorateError } from '../../base/util/in
 /** "QUORATEL", the first eight bytes of every segment. */
 const magic: Uint8Array = Uint8Array.of(0x51, 0x55, 0x4f, 0x52, 0x41, 0x54, 0x45, 0x4c)
 const formatVersion = 1
-/** Magic, version and size. Their positions are the same in all versions, as is the checksum at the end. */
+/** The size of magic, version and header size. Their positions are the same in all versions, as is the checksum at the end. */
 const prefixBytes = 16
 const fixedBytes = 48
 const checksumBytes = 4

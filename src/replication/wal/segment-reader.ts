@@ -56,7 +56,7 @@ export class SegmentReader {
     return payload
   }
 
-  /** Ends the reading and frees the chunk, which would make the garbage collector run early. */
+  /** Ends the reading, and frees the chunk at once. Left to the garbage collector, such chunks would make it run more often. */
   free(): void {
     freeMemory(this.#bytes)
   }

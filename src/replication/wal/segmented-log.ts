@@ -65,7 +65,7 @@ export interface Segment {
 }
 
 export interface SegmentedLog {
-  /** The syncs that new segments have waited for. */
+  /** The number of syncs that the creation of segments has waited for. */
   readonly rollSyncCount: number
   /** This open created the log: there is nothing to recover. */
   readonly isNew: boolean
@@ -424,7 +424,7 @@ class FileSegmentedLog implements SegmentedLog {
 
   async #fitting(size: number): Promise<number> {
     if (size <= firstSegmentBytesMax) return size
-    // A file system that does not tell its free space refuses the writes instead.
+    // If the free space is unknown, the full size is tried. A full disk then refuses the writes.
     const freeBytes = await this.#disk
       .freeBytes(this.#options.directory)
       .catch(() => Number.POSITIVE_INFINITY)

@@ -12,7 +12,7 @@ export interface SnapshotStoreOptions {
   readonly group: number
 }
 
-/** Returns the next chunk, or undefined at the end. After a promise, it is asked again. */
+/** Returns the next chunk, or undefined at the end. If it returns a promise, the caller awaits that and calls again. */
 export type NextChunk = () => Uint8Array | undefined | Promise<void>
 
 export interface SnapshotStore {
@@ -31,7 +31,10 @@ export interface SnapshotStore {
    * the byte range; the caller must then discard all chunks.
    */
   load(file: SnapshotFile, onChunk: (chunk: Uint8Array) => void | Promise<void>): Promise<void>
-  /** Returns false, and removes the snapshot from the list, if it is damaged. The check does not keep it from `prune`. */
+  /**
+   * Checks a snapshot. If it is damaged, removes it from the list and returns false. `prune` may remove the file during the
+   * check.
+   */
   verify(file: SnapshotFile, pace: Pace): Promise<boolean>
   /**
    * Reads raw bytes of the file for a transfer, without verifying them. The same bytes make the same file on the other node. The
@@ -47,7 +50,7 @@ export interface SnapshotStore {
    * is being read is spared. So is one with a `readPart` in the last minute, because a transfer may be between two parts.
    */
   prune(count: number, isNeeded?: (mark: SnapshotMetadata) => boolean): Promise<void>
-  /** A snapshot that the last `prune` has spared has no reader any more. */
+  /** Whether a snapshot that the last `prune` has spared has no reader any more. */
   readonly isPruneDue: boolean
   /** Repeats the last `prune`, only for the snapshots that it has spared. */
   pruneSpared(): Promise<void>

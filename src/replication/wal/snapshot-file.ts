@@ -19,7 +19,10 @@ import {
   trailerSize,
 } from './snapshot-format.ts'
 
-/** Returns a function to await between chunks. It yields after a slice: one chunk a turn gives a busy leader only 6 MB/s. */
+/**
+ * Returns a function to await between chunks. It yields only after a whole slice, because one chunk a turn would give a busy
+ * leader only 6 MB/s.
+ */
 export function takingTurns(time: Time): () => Promise<void> {
   let turnMs = time.monotonicMs()
   return async () => {

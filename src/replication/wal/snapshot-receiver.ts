@@ -40,7 +40,9 @@ export async function createReceiver(options: ReceiverOptions): Promise<Snapshot
   }
 }
 
-/** Writes the parts. The check reads them back and the syncs run while further parts arrive, so neither adds to the time. */
+/**
+ * Writes the parts. The check, which reads them back, and the syncs run while further parts arrive, so neither adds to the time.
+ */
 class FileReceiver implements SnapshotReceiver {
   readonly #options: ReceiverOptions
   readonly #file: DiskFile

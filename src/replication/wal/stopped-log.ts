@@ -53,7 +53,7 @@ export async function openStoppedLog(options: StoppedLogOptions): Promise<Stoppe
   }
 }
 
-/** The cleanup of a normal open is skipped. */
+/** Returns a view of the disk that changes nothing. Removals and syncs, with which a normal open cleans up, do nothing. */
 function readOnly(disk: Disk): Disk {
   const refuse = (): Promise<never> =>
     Promise.reject(new QuorateError('disk-failed', 'this disk is only read'))
