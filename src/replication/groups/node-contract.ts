@@ -24,7 +24,7 @@ export interface QuorateNode<Result> {
   /** Group 0. */
   readonly group: Group<Result>
   readonly rpc: PeerRpc
-  /** For the connections to nodes outside group 0. */
+  /** Manages the connections to nodes outside group 0. */
   readonly peers: Pick<
     Peers,
     | 'outside'
@@ -40,7 +40,7 @@ export interface QuorateNode<Result> {
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
   /**
-   * The voters of group 0 without those that are about to be removed. They also vote in all other groups. Undefined while the
+   * The voters of group 0, without those that are about to be removed. They also vote in all other groups. Undefined while the
    * member list changes.
    */
   readonly lastingVoters: readonly NodeId[] | undefined
@@ -55,7 +55,7 @@ export interface QuorateNode<Result> {
   readonly log: WriteAheadLog
   readonly damage: NodeDamage
   readonly name: string
-  /** The child of a split must not start while it is being seeded. */
+  /** The children of splits that are being seeded or have been. A child must not start while it is being seeded. */
   readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding' | 'isBase'>
   /**
    * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local or
@@ -67,15 +67,15 @@ export interface QuorateNode<Result> {
   /** The groups other than group 0 and the local ones that run here, or have left data here. */
   readonly storedGroups: readonly number[]
   /**
-   * Stops the replica of a group and deletes it, except for a tombstone. After a crash, the group is
-   * among `storedGroups` until a drop has finished. It may be started again, as a replica without voters.
-   *
-   * `epoch` is that of the placement which excludes this node. Returns false, and does nothing, if the replica knows a later one.
-   * Errors: `disk-full`, after which it must be called again before a start; `stopped`.
+   * Stops the replica of a group and deletes it, except for a tombstone. The group may be started again, as a replica without
+   * voters. After a crash, it stays among `storedGroups` until a drop has finished.
+   * `epoch` is that of the placement which excludes this node. Returns false, and does nothing, if the replica knows a later
+   * epoch.
+   * Errors: `disk-full`, after which the drop must be repeated before a start; `stopped`.
    */
   dropGroup(group: number, epoch: number, owner: ReplicaOwner): Promise<boolean>
   readonly transfers: Transfers
-  /** Changes of the members wait for these groups. */
+  /** The groups that the catalog lists. A change of the members waits for them. */
   cataloged: CatalogedGroups | undefined
   /** Returns the state of group 0 as of now. Waits until no other snapshot is open. The caller must call `done`. */
   openSnapshot(): Promise<SnapshotSource>
@@ -91,7 +91,7 @@ export interface QuorateNode<Result> {
   advertise(clientUrls: readonly string[]): void
   /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
   shortenLog(): void
-  /** As of the last `diskMeasured`. */
+  /** Whether the last call of `diskMeasured` has reported the disk as short of space. */
   readonly isDiskShort: boolean
   /**
    * Returns the free pages of the store to the file system, while the node serves. Errors: `disk-full` if a copy of the store
@@ -100,9 +100,15 @@ export interface QuorateNode<Result> {
   defragment(): Promise<void>
   /** A replica on this node stores nothing more for lack of space. */
   readonly isDiskFull: boolean
-  /** Called every few seconds. The node returns the space that deleted data has left, and sooner if the disk is short. */
+  /**
+   * Reports a measurement of the disk, every few seconds. The node then frees the space that deleted data has left, sooner if the
+   * disk is short.
+   */
   diskMeasured(disk: MeasuredDisk): void
-  /** The groups that this node leads move to nodes that are less sick, and none moves to a sick one, until the next call. */
+  /**
+   * Sets which nodes are degraded, until the next call. The leadership of this node's groups moves to less degraded nodes, and
+   * never to a degraded one.
+   */
   avoidAsLeaders(nodes: SickNodes): void
   /**
    * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
@@ -116,23 +122,26 @@ export interface QuorateNode<Result> {
 
 /** The part of a drop that the owner of a group does. */
 export interface ReplicaOwner {
-  /** The replica serves no more calls. */
+  /** Called when the replica serves no more calls. */
   stopped(): void
-  /** Its `GroupFiles` are closed, and no start will use them. */
+  /** Deletes the group's files. Called when its `GroupFiles` are closed, and no start will use them. */
   deleteFiles(): Promise<void>
 }
 
 /** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */
 export interface GroupDefinition<Result, Changes = never> {
-  /** 1 or more. From `localGroupFirst` on, only this member has the group, whatever the membership. */
+  /** The number of the group, 1 or more. From `localGroupFirst` on, only this member has the group, whatever the membership. */
   readonly group: number
   /** The voters of the new group. Later changes are in its log. Empty: this replica waits for a leader. */
   readonly voters: readonly NodeId[]
-  /** The voters that the catalog wants. Once a group has had some, it never follows group 0 again. */
+  /** Returns the voters that the catalog wants. Once it has returned any, the group never follows group 0 again. */
   placement?(): WantedVoters | undefined
   /** Returns an empty state. */
   createMachine(): StateMachine<Result, Changes>
-  /** For `Split.handOver`: an empty state that nobody listens to. It is not used after the next `createMachine`. */
+  /**
+   * Returns an empty state without listeners, on which the log is replayed to repeat a `Split.handOver` after a restart. It is
+   * not used after the next `createMachine`.
+   */
   readonly createReplayMachine?: () => StateMachine<unknown>
   /**
    * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
@@ -141,11 +150,11 @@ export interface GroupDefinition<Result, Changes = never> {
   preferredLeader?(): NodeId | undefined
   /** Whether clients could use that voter as the leader, in place of one that is short of space. Default: yes. */
   readonly canServe?: (id: NodeId) => boolean
-  /** Undefined if snapshots contain the whole state. */
+  /** The files that hold the group's data outside its snapshots. Undefined if snapshots contain the whole state. */
   readonly files?: GroupFiles<Changes>
   /** Differences from the limits of the node. */
   readonly limits?: Partial<GroupLimits>
-  /** The state may have new children: one was seeded, or a snapshot was installed. */
+  /** Called when the group may have new children: one was seeded, or a snapshot was installed. */
   childrenChanged?(): void
   /** The group has failed and does nothing any more. The node and its other groups continue. */
   failed(error: unknown): void

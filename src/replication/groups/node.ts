@@ -102,7 +102,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   readonly seeds: Seeds = new Seeds({
     recovered: (number) => this.log.recovered.find(({ group }) => group === number),
     openSnapshots: (number) => this.#openSnapshots(number),
-    // After an error, the next start writes it.
+    // An error is ignored, because the next start writes the identity file again.
     allSaved: () => void this.#saveIdentity().catch(() => undefined),
   })
   cataloged: CatalogedGroups | undefined
@@ -113,7 +113,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   #damage: DamageWatch | undefined
   #rows: DefragmentingBackend | undefined
   #defragmenter: Defragmenter | undefined
-  /** Undefined until its state is complete. */
+  /** The state machine of group 0. Undefined until its state is complete. */
   #machine: StoredStateMachine<Result> | undefined
   #group: ReplicatedGroup<Result> | undefined
   readonly #others = new OtherGroups(this.seeds)
@@ -206,7 +206,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return present(this.#damage, 'an open node watches its log')
   }
 
-  /** This node decides alone in the cluster's group 0, and peers can reach it. */
+  /** Whether this node is the only voter of the cluster's group 0, and listens for peers. */
   get #isLoneVoter(): boolean {
     const isListening = this.#options.listenPeerAddresses.length > 0
     return isListening && this.#identity.isDataMember !== true && this.#group?.isOnlyVoter === true
@@ -223,7 +223,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       () => findMember(group.appliedMembers, nodeId)?.directoryId === directoryId,
       options,
     )
-    // After a restart without a leader, only its store can tell a member that has joined that it had caught up.
+    // Write the store now. After a restart without a leader, only the store can tell a joined member that it had caught up.
     if (this.hasJoined) void group.storeApplied()
   }
 
@@ -376,7 +376,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
     if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
     await this.peers.listen(group)
     const isNew = restore.end.index === 0
-    // All initial members may have lost their data, and only those that were added later know.
+    // Before it acts alone, the node listens for former members: all initial members may have lost their data, and then only the
+    // members that were added later know that a cluster exists.
     if (this.#isLoneVoter || (isNew && !isJoined && !isDataMember && this.#options.initialState === 'auto')) {
       await listenForFormerMembers({ ...this.#options, isNew, hasFailed: () => this.#hasFailed })
       if (this.#hasFailed) throw this.#failure
@@ -406,14 +407,15 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#others.starting(number)
     const logger = groupLogger(nodeLogger, number)
     const limits = { ...this.#options.limits, ...definition.limits }
-    // The first batch after a restore says what the files must have, so they are not cleared before.
+    // `clear` does nothing: the first batch after a restore says what the files must contain, and they are adjusted then.
     const backend = files && {
       commit: (changes: Changes) => files.commit(changes),
       clear: () => Promise.resolve(),
     }
     const mark = `state-lost-${number}` as const
     const tombstone = log.recovered.find(({ group }) => group === number)?.tombstone
-    // The first batch of the empty state deletes the files.
+    // This finishes an interrupted drop. The files need no deleting here, because the first batch of the empty state deletes
+    // them.
     if (tombstone?.isDropping === true) await dropReplica(this.#stored(number), () => Promise.resolve())
     const seed = await this.#seedFor(definition)
     const snapshots = await this.#openSnapshots(number)
@@ -439,7 +441,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
         logger.log('error', 'state-damaged', { cause: cause.message })
         await setMark(disk, dataDirectory, mark)
       },
-      // The other first voters may have dropped their logs, too.
+      // A replica that was dropped starts without voters. The other first voters may have dropped their logs too, and could then
+      // elect an empty leader.
       bootstrap: {
         voters: tombstone === undefined ? voters : [],
         outgoing: [],
@@ -448,8 +451,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
       },
       createMachine,
     })
-    // The first batch says which data the files must have. Later it would delete what this node has fetched meanwhile. If the
-    // state is lost, the files stay as they are until the new one is here.
+    // The first batch says which data the files must have, and is committed now: later it would delete what this node has fetched
+    // meanwhile. If the state is lost, the files stay as they are until the new state is here.
     const restored = backend === undefined || isStateLost ? undefined : machine.takeBatch()
     if (restored !== undefined) {
       await backend?.commit(restored.batch)
@@ -577,7 +580,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
     }
   }
 
-  /** Returns the changed start of raft if this member continues alone, else undefined. */
+  /**
+   * Applies `--force-new-cluster`. Returns the state from which raft must start if this member continues alone, else undefined.
+   */
   async #forced(
     restore: RaftRestore,
     log: WriteAheadLog,
@@ -660,7 +665,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 }
 
-/** The state of a group is damaged, and no other replica exists. */
+/** Returns the error for a group whose state is damaged and that has no other replica. */
 function aloneError(cause: QuorateError): QuorateError {
   const text = `no other member could send the state again, so restore a backup of the data directory (${cause.message})`
   return new QuorateError('data-damaged', text, { cause })
@@ -671,19 +676,19 @@ function causeOf(error: unknown): { code: string; cause: string } {
   return { code: isQuorateError(error) ? error.code : 'internal', cause }
 }
 
-/** The node stops before the first command that this build does not understand. */
+/** Returns the error with which the node stops before the first command that this build does not understand. */
 function tooOldError(used: number, known: number): QuorateError {
   const text = `the cluster may use commands of version ${used}, but this build knows only ${known}: start a newer build`
   return new QuorateError('format-unsupported', text)
 }
 
-/** The group 0 of a data member is local. */
+/** Returns the first member list of this node's group 0. That of a data member is local, so it has only this node. */
 function firstMembers({ members, nodeId, isDataMember }: Identity): MemberList {
   const list = decodeMemberList(members)
   return isDataMember === true ? { ...list, members: list.members.filter(({ id }) => id === nodeId) } : list
 }
 
-/** The core as of the time when a data member joined. */
+/** Returns the members of the core as they were when this data member joined. */
 function coreMembers({ members, nodeId }: Identity): OutsideMembers {
   const others = decodeMemberList(members).members.filter(({ id }) => id !== nodeId)
   return { members: others.map(({ id, peerUrls }) => ({ id, peerUrls, isInCore: true })), removed: [] }

@@ -12,7 +12,7 @@ interface Started {
   hasFailed: boolean
 }
 
-/** The votes in a group that has not started. */
+/** Stands for the votes of a group that has not started. Its answers are those that make a change of the members wait. */
 const unknownVotes: GroupVotes = {
   isVoter: () => false,
   hasVote: () => true,
@@ -24,7 +24,7 @@ const unknownVotes: GroupVotes = {
 export class OtherGroups {
   readonly #seeds: Seeds
   readonly #started = new Map<number, Started>()
-  /** Groups that have data on this node and do not run. Group 0 changes no votes before it knows theirs. */
+  /** Groups that have data on this node and do not run. Group 0 does not change its voters before it knows who votes in these. */
   readonly #awaited = new Set<number>()
   /** Groups that have begun to start, and were not dropped since. A start that fails may leave files. */
   readonly #attempted = new Set<number>()
@@ -42,7 +42,7 @@ export class OtherGroups {
     return [...all].filter((number) => number < localGroupFirst)
   }
 
-  /** Undefined unless it runs. */
+  /** Returns the group if it has started and not failed. */
   get(number: number): ReplicatedGroup<unknown> | undefined {
     const started = this.#started.get(number)
     return started?.hasFailed === false ? started.group : undefined
@@ -57,7 +57,7 @@ export class OtherGroups {
     return [...following.map(({ votes }) => votes), ...(isUnknown ? [unknownVotes] : [])]
   }
 
-  /** The start of the node has found data of these groups. */
+  /** Records that the start of the node has found data of these groups. */
   found(numbers: readonly number[]): void {
     for (const number of numbers) if (number > 0 && number < localGroupFirst) this.#awaited.add(number)
   }

@@ -39,11 +39,12 @@ async function publishOnce<Result>(group: ReplicatedGroup<Result>, options: Publ
   const { name, peerUrls, directoryId, commandVersion, logger } = options
   await group.waitApplied(() => group.leader !== noNode, callOptions)
   await group.publish({ name, clientUrls: options.clientUrls(), directoryId, commandVersion }, callOptions)
-  // The only member of a cluster must report a new address itself, because no other member can.
+  // The only member of a cluster takes a changed peer URL from its flags, because no other member can report it.
   const isAlone = group.members().every(({ id }) => id === group.nodeId)
   if (isAlone && peerUrls.length > 0)
     await group.updateMember(group.nodeId, peerUrls.map(normalizeUrl), callOptions)
   logger.log('info', 'member-published', { name })
-  // Unchanged facts, or a leader of 0.3.0, have left the version as it was. From here on, earlier releases refuse this directory.
+  // `publish` has not raised the version if this member's record was unchanged, or if the leader runs 0.3.0. Once it is raised,
+  // earlier releases refuse this directory.
   await group.changes.raiseVersion(Math.min(commandVersion, clusterVersionMin), callOptions)
 }

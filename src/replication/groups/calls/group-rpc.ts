@@ -13,7 +13,7 @@ export function callLeader(
   return role === 'leader' ? rpc.callLocal(audience, request) : rpc.call(leader, ...call)
 }
 
-/** The same handler, which refuses requests while this node does not lead. */
+/** Wraps a handler so that it refuses requests while this node does not lead. */
 export function asLeader(raft: RaftView, handler: RpcHandler): RpcHandler {
   return (request) =>
     raft.role === 'leader' ? handler(request) : Promise.reject(notLeaderError(raft.leader))

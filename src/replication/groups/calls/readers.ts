@@ -4,7 +4,7 @@ import { type CallOptions, stoppedError, unknownOutcome } from '../contract/inde
 
 export interface Reader {
   readonly deadlineMs: number
-  /** With it, the read fails with `leader-changed` when this node no longer leads that term, and asks no other leader. */
+  /** If set, the read fails with `leader-changed` as soon as this node does not lead that term, and asks no other leader. */
   readonly leaderTerm: number | undefined
   resolve(): void
   reject(error: QuorateError): void
@@ -52,7 +52,8 @@ export class ReaderQueue {
 
   /**
    * Starts a round for all waiting reads and returns its number. Undefined if no read waits. `leaderTerm` is the term that this
-   * node leads now: the round of a deposed leader would succeed too, because its successor answers it.
+   * node leads now. Reads for another term are refused here, because the round of a deposed leader would succeed too: its
+   * successor answers it.
    */
   startRound(nowMs: number, leaderTerm?: number): number | undefined {
     if (this.#waiting.length === 0) return undefined
@@ -74,7 +75,9 @@ export class ReaderQueue {
     this.#confirmed.push({ index, readers: round.readers })
   }
 
-  /** The round will get no response. Its reads wait for `askAgain`. Those with a `leaderTerm` are rejected. */
+  /**
+   * Ends a round that will get no response. Its reads wait for `askAgain`, except that those with a `leaderTerm` are rejected.
+   */
   failed(request: number): void {
     const round = this.#rounds.get(request)
     if (round === undefined) return

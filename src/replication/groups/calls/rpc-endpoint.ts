@@ -20,7 +20,7 @@ export interface RpcEndpointOptions {
   readonly seed: number
   /** Returns false if the message was dropped. */
   send(to: NodeId, message: Request | Response): boolean
-  /** A handler threw something else than a QuorateError. */
+  /** Called when a handler throws something other than a QuorateError. */
   failed(error: unknown): void
 }
 
@@ -28,7 +28,7 @@ interface Sent {
   readonly to: NodeId
   readonly request: Request
   retryCount: number
-  /** Infinite if the request is sent once. */
+  /** When the request is sent again, on the monotonic clock. Infinite if it is sent only once. */
   retryMs: number
 }
 
@@ -103,7 +103,7 @@ export class RpcEndpoint {
     else this.#waiting.reject(id, new QuorateError(code, text))
   }
 
-  /** The former leader may never respond. */
+  /** Rejects the pending calls to the leader, because the former leader may never respond. */
   leaderChanged(): void {
     const isForLeader = (id: number): boolean => this.#sent.get(id)?.request.audience !== 'replica'
     this.#waiting.rejectAll('leader-changed', 'the leader changed before it answered', isForLeader)

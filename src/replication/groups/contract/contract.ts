@@ -11,13 +11,13 @@ export interface RpcOptions extends CallOptions {
   /** No retries, so a lost request ends with `timeout`. */
   readonly isSentOnce?: boolean
   /**
-   * The request has the write of a client, who may give up. If a partition or a stall holds it up on its way, it fails with
-   * `no-leader` and is not run. Only with `isSentOnce`.
+   * The request carries the write of a client, who may give up. If a partition or a stall delays the request on its way, it fails
+   * with `no-leader` and is not run. Only valid with `isSentOnce`.
    */
   readonly isPerishable?: boolean
 }
 
-/** May get a request more than once. Its QuorateErrors are sent to the caller. */
+/** Serves an RPC, and may get the same request more than once. A QuorateError that it throws is sent to the caller. */
 export type RpcHandler = (request: Uint8Array) => Promise<Uint8Array>
 
 /** RPCs to any node that this one has a peer connection with, whatever groups the two run. */
@@ -29,7 +29,10 @@ export interface PeerRpc {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** This is the write of a client. It fails with `leader-wait-timeout` instead of starting after that has given up. */
+  /**
+   * Set for the write of a client. If the client may have given up, the write fails with `leader-wait-timeout` instead of
+   * starting.
+   */
   readonly guard?: WriteGuard | undefined
 }
 
@@ -40,11 +43,11 @@ export interface ProposeOptions extends WriteOptions {
    */
   readonly hasHeadSpace?: boolean
   /**
-   * The command depends on what this node knows as the leader of that term. It fails with `not-leader` instead of going to a
-   * later leader, which may already have acted without it.
+   * Set if the command depends on what this node knows as the leader of that term. The command then fails with `not-leader`
+   * instead of going to a later leader, which may already have acted without it.
    */
   readonly leaderTerm?: number | undefined
-  /** With `leaderTerm`: the time of its entry, in place of the wall clock. */
+  /** With `leaderTerm`: the time to write into the entry, in place of the wall clock. */
   readonly timeMs?: number | undefined
 }
 
@@ -69,26 +72,26 @@ export interface Member {
 
 /** The ids of the cluster's members. Each change replaces the object. */
 export interface MemberIds {
-  /** Also those whose removal is not complete. */
+  /** The members, including those whose removal is not complete. */
   readonly ids: readonly NodeId[]
-  /** They never return. */
+  /** The ids of removed members, which can never return. */
   readonly removed: readonly NodeId[]
 }
 
 /** RPC peers that are not members of this node's group 0. */
 export interface OutsideMembers {
   readonly members: readonly OutsideMember[]
-  /** They never return. */
+  /** The ids of removed nodes, which can never return. */
   readonly removed: readonly NodeId[]
 }
 export interface OutsideMember {
   readonly id: NodeId
   readonly peerUrls: readonly string[]
-  /** It belongs to group 0 of the cluster, which this node has joined without a vote. */
+  /** Whether the peer is a member of the cluster's group 0. Then this node is one that has joined without a vote. */
   readonly isInCore: boolean
   /** The connection stays open, so that a group notices the end of this peer at once. Default: it opens when it is needed. */
   readonly isStanding?: boolean
-  /** The peer is refused with another data directory. Default: 0n, for any. */
+  /** The id of the peer's data directory. A peer that has another one is refused. Default: 0n, which accepts any. */
   readonly directoryId?: bigint
 }
 
@@ -97,10 +100,10 @@ export interface JoinRequest {
   readonly id: NodeId
   readonly name: string
   readonly peerUrls: readonly string[]
-  /** It has shown a certificate from an authority that the members accept. */
+  /** Whether the node has shown a certificate from an authority that the members accept. */
   readonly isChecked: boolean
   readonly token?: string
-  /** Only a data node has one. */
+  /** How the node describes itself, in the encoding of the cluster layer. Only a data node sends it. */
   readonly description?: Uint8Array
 }
 
@@ -109,13 +112,13 @@ export interface Group<Result> {
   readonly clusterId: ClusterId
   readonly nodeId: NodeId
   readonly term: number
-  /** 0n if it is unknown. */
+  /** The id of the leader, or 0n if it is unknown. */
   readonly leader: NodeId
   /** This node leads and has committed an entry of its own term. Only then may it serve leases. */
   readonly isSettledLeader: boolean
   /** No other node can lead, so a settled leader need not confirm its leadership. */
   readonly isOnlyVoter: boolean
-  /** The APIs of a learner serve only requests that need no quorum. */
+  /** Whether this replica is a learner. The APIs of a learner serve only requests that need no quorum. */
   readonly isLearner: boolean
   readonly replicas: GroupReplicas
 
@@ -136,7 +139,10 @@ export interface Group<Result> {
    * Errors: `timeout`, `overloaded`, `stopped`, `no-leader` (this replica has no state).
    */
   readBarrier(options: CallOptions): Promise<void>
-  /** A read in this same turn needs no `readBarrier`: this replica is the only voter, and has applied all that is committed. */
+  /**
+   * Whether a read in this same turn needs no `readBarrier`: this replica is the only voter, and has applied all that is
+   * committed.
+   */
   readonly isUpToDate: boolean
   /**
    * Like `readBarrier`, but only for the leader: it also confirms that this node still leads.
@@ -155,7 +161,9 @@ export interface Group<Result> {
   setRpcHandler(handler: RpcHandler): void
 
   members(): readonly Member[]
-  /** The changes resolve with the new members when the change is committed. Errors: the membership codes, those of `propose`. */
+  /**
+   * This change and the next three resolve with the new members when committed. Errors: the membership codes, those of `propose`.
+   */
   addMember(
     peerUrls: readonly string[],
     isLearner: boolean,
@@ -176,14 +184,14 @@ export interface Group<Result> {
 
 /** The newest configuration in the log of a replica. */
 export interface GroupReplicas {
-  /** That of its placement. 0: the group follows the members of group 0. */
+  /** The epoch of the placement that this configuration belongs to. 0: the group follows the members of group 0. */
   readonly epoch: number
-  /** During a joint change, the old ones too. */
+  /** The voters. During a joint change, both the old and the new ones. */
   readonly voters: readonly NodeId[]
   readonly learners: readonly NodeId[]
-  /** On a replica that a move adds: about how much it has received since it started. Else 0. */
+  /** On a replica that a move adds: about how many bytes it has received since it started. Else 0. */
   readonly copiedBytes?: number
-  /** It is committed, applied and not joint. */
+  /** Whether the configuration is committed, applied and not joint. */
   readonly isSettled: boolean
 }
 
@@ -193,11 +201,11 @@ export interface GroupMarks {
   readonly durableAppliedIndex: number
   /** The log on disk begins after this index. */
   readonly lowWaterMark: number
-  /** Entry of the last applied configuration. 0 for the first configuration, and while a snapshot is installed. */
+  /** The index of the last applied configuration entry. 0 for the first configuration, and while a snapshot is installed. */
   readonly configurationIndex: number
 }
 
-/** Entries and limits of the queues, by name. */
+/** The current size and the limit of each queue, by name. */
 export type GroupQueues = Readonly<Record<string, { readonly size: number; readonly bound: number }>>
 
 export interface GroupStatus extends GroupMarks {

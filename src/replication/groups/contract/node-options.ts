@@ -4,7 +4,7 @@ import type { StoreBackend } from '../../tables/index.ts'
 import type { GroupLimits } from './options.ts'
 import type { StoredStateMachine } from './state-machine.ts'
 
-/** From this number on, each member has groups of its own. They take no part in changes of the members. */
+/** Groups from this number on are local: each member has its own, and changes of the members do not affect them. */
 export const localGroupFirst = 0x7fff_fff0
 
 /** A member in the initial configuration of the cluster. */
@@ -36,13 +36,14 @@ export interface NodeOptions<Result> {
   readonly clientUrls: readonly string[]
   /** Empty for a single node that no other node joins. */
   readonly listenPeerAddresses: readonly Address[]
-  /** A new cluster of one member then first listens for members of an earlier one: see `lone-start.ts`. Default: false. */
+  /** If true, a new cluster of one member first listens for members of an earlier one: see `lone-start.ts`. Default: false. */
   readonly isReachableFromOtherHosts?: boolean | undefined
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
   /**
-   * For a start without data. `existing`: this node was added to a running cluster, and asks it for its identity. `auto`: the
-   * initial members tell which it is; `initialCluster` then need not have this node.
+   * What a start without data does. `new`: it founds a cluster. `existing`: this node was added to a running cluster, and asks
+   * that for its identity. `auto`: it asks the initial members which of the two applies; `initialCluster` then need not have this
+   * node.
    */
   readonly initialState: 'new' | 'existing' | 'auto'
   /** This member continues as the only one. For a cluster that has lost its majority for good. Default: false. */
@@ -54,7 +55,7 @@ export interface NodeOptions<Result> {
   readonly joinAddresses?: readonly Address[]
   /** Sent with the request to join. Default: none. */
   readonly joinToken?: string | undefined
-  /** Makes that request one of a data node. */
+  /** Sent with the request to join as `JoinRequest.description`, which makes this node a data node. */
   readonly joinDescription?: Uint8Array | undefined
   /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */
   beforeJoining?(): Promise<void>
@@ -68,8 +69,8 @@ export interface NodeOptions<Result> {
   openBackend(directory: string, wasClosedCleanly: boolean): Promise<StoreBackend>
   createMachine(backend: StoreBackend): StoredStateMachine<Result>
   /**
-   * Copies a store of an older format to `copyPath` in the current one. The node then takes the copy. Resolves with undefined if
-   * there is nothing to copy. Default: it never copies.
+   * Copies a store of an older format to `copyPath` in the current format. The node then uses the copy. Resolves with undefined
+   * if there is nothing to copy. Default: no store is copied.
    */
   migrateStore?(
     options: NodeOptions<Result>,

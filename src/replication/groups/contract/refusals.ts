@@ -15,17 +15,17 @@ export function notLeaderError(leader: NodeId): QuorateError {
   return new QuorateError('not-leader', `this node is not the leader: ${where}`)
 }
 
-/** The request waited for a leader until its deadline, and was not sent to any. */
+/** Returns the error for a request that waited for a leader until its deadline, and that no leader has accepted. */
 export function leaderWaitError(): QuorateError {
   return new QuorateError('leader-wait-timeout', 'no leader accepted it in time: nothing was done')
 }
 
-/** The request was started, and `cause` ended the wait for its result. */
+/** Returns the error for a request that was started, and whose wait for the result `cause` has ended. */
 export function unknownOutcome(cause: QuorateError): QuorateError {
   return new QuorateError('outcome-unknown', `begun, and its end was not seen: ${cause.message}`, { cause })
 }
 
-/** This replica must stop, because its data is or may be wrong. */
+/** Returns the error with which a replica stops because its data is or may be wrong. */
 export function corruptError(text: string): QuorateError {
   return new QuorateError('replica-corrupt', `CORRUPT: ${text}`)
 }

@@ -25,7 +25,7 @@ export const clusterVersionMin = 6
  * `Changes` is what its backend commits. Only the caller who creates both needs to know that type.
  */
 export interface StateMachine<Result, Changes = unknown> {
-  /** Whose share of the event loop its commands use. Default: that of etcd, whose keys are in group 0. */
+  /** The protocol whose share of the event loop pays for applying commands. Default: etcd, whose keys are in group 0. */
   readonly protocol?: Protocol
   /** The newest version of commands that it understands. At least 1. */
   readonly commandVersion: number
@@ -48,11 +48,13 @@ export interface StateMachine<Result, Changes = unknown> {
    * `beginRestore` abandons the command.
    */
   applyInSteps?(command: CommittedCommand): Result | Steps<Result>
-  /** Returns the split that the last command has made, once. It is asked after each command. */
+  /** Returns the split that the last command has made, if any, and forgets it. The group calls it after each command. */
   takeSplit?(): Split | undefined
   /** Moves the applied index past an entry without a command, such as a configuration change. */
   applyNothing(entry: { index: number; term: number }): void
-  /** The size of a state that is in memory. Only its changes matter: snapshots are replaced when it has shrunk. */
+  /**
+   * The size of a state that is in memory. The group only watches how it changes, and replaces the snapshots when it has shrunk.
+   */
   readonly usedBytes?: number
   /** Applied operations and bytes that are not yet durable in the backend. */
   readonly pending: { operations: number; bytes: number }
@@ -73,7 +75,7 @@ export interface StateMachine<Result, Changes = unknown> {
    * and calls `finish`.
    */
   beginRestore(): SnapshotSink
-  /** Undefined if the leader has no tasks. */
+  /** The work that the leader does for this state. Undefined if there is none. */
   readonly leaderTasks: LeaderTasks | undefined
   /** Does a slice of background work, such as the compaction of old revisions. Returns false if nothing is left to do. */
   maintain(): boolean
@@ -126,7 +128,7 @@ export interface StateBackend<Changes = unknown> {
   commit(batch: Changes): Promise<void>
   /** Called before a snapshot replaces the state. */
   clear(): Promise<void>
-  /** Takes the place of `StateMachine.usedBytes`. */
+  /** Returns the size of the state, which then counts instead of `StateMachine.usedBytes`. */
   sizeBytes?(): { readonly used: number }
 }
 
@@ -151,8 +153,9 @@ export interface GroupFiles<Changes> {
     fetched?: (bytes: number) => Promise<void>,
   ): Promise<void>
   /**
-   * Frees the space of data that the leader has deleted, ahead of the entries that say so. The files have nothing from after
-   * `lastIndex`. Changes nothing once `isWanted` has become false. Errors: those of `Group.askLeader` and of the disk.
+   * Frees the space of data that the leader has deleted, before this replica has the entries that delete it. `lastIndex` is the
+   * end of this replica's log, so the files have nothing newer. Changes nothing once `isWanted` has become false. Errors: those
+   * of `Group.askLeader` and of the disk.
    */
   discardDeleted?(lastIndex: number, isWanted: () => boolean): Promise<void>
   /** The files that a scrub should check. */
@@ -166,13 +169,13 @@ export interface SnapshotSource {
   readonly appliedTerm: number
   /** Returns the next chunk, or undefined at the end. Takes at most a few milliseconds. */
   next(): Uint8Array | undefined
-  /** Each chunk has a buffer of its own, which the reader may free. */
+  /** Whether each chunk has a buffer of its own, which the reader may free. */
   readonly givesChunks?: boolean | undefined
   /** `next` must not be called while this is false. Default: always true. */
   readonly isReadable?: (() => boolean) | undefined
   /**
-   * For chunks that can have changes after `appliedIndex`: whether all of those are durable in the log. It is asked after the
-   * last chunk, until it is true. Errors: `disk-full`.
+   * Only for chunks that can contain changes after `appliedIndex`: whether all those changes are durable in the log. It is polled
+   * after the last chunk, until it is true. Errors: `disk-full`.
    */
   readonly isLogged?: (() => boolean) | undefined
   done(): void
@@ -189,10 +192,13 @@ export interface SnapshotSink {
  * and are not part of the state.
  */
 export interface LeaderTasks {
-  /** The leadership is settled. Deadlines count from now. `wallMs` is the same moment on the wall clock. */
+  /** Called when the leadership is settled. Deadlines count from `nowMs`. `wallMs` is the same moment on the wall clock. */
   start(nowMs: number, wallMs: number): void
   stop(): void
-  /** The process has stood still for `stalledMs`, which is about an election timeout or more. Renewals could not arrive. */
+  /**
+   * Extends the deadlines after the process has stood still for `stalledMs`, about an election timeout or more, in which no
+   * renewal could arrive.
+   */
   postpone(nowMs: number, stalledMs: number): void
   /** Returns the commands to propose now. Their number is limited. Nothing expires before it is `graceMs` overdue. */
   tick(nowMs: number, graceMs?: number): readonly Uint8Array[]

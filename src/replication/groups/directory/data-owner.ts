@@ -43,8 +43,8 @@ export function checkDataOwner(
 }
 
 /**
- * A sentence for the operator if the others connect to this member with another scheme than its flags have, as after a restore
- * with `http` URLs into a cluster with TLS.
+ * Returns a warning if the other members connect to this one with another scheme than its flags have, as after a restore with
+ * `http` URLs into a cluster with TLS.
  */
 export function schemeWarning(
   { peerUrls }: Pick<StartedAs, 'peerUrls'>,
@@ -74,22 +74,22 @@ export function newestMembers(found: {
   return (newest === undefined ? first : decodeMemberList(newest.context)).members
 }
 
-/** `--initial-cluster` has the address of the owner under another name than `--name`. */
+/** Describes the mismatch if `--initial-cluster` has the address of the owner under another name than `--name`. */
 function ownerHasOtherName({ name, initialCluster }: StartedAs, owner: MemberRecord): string | undefined {
   const namesake = initialCluster.find((member) => member.name !== name && shareAddress(member, owner))
   if (namesake === undefined) return undefined
   return `--initial-cluster calls that member "${namesake.name}", and this start is "${name}" (--name)`
 }
 
-/** The flags have the address of another member. */
+/** Describes the mismatch if the flags have the address of another member. */
 function startsOtherMember(start: StartedAs, others: readonly MemberRecord[]): string | undefined {
   const other = others.find((member) => shareAddress(start, member))
   return other === undefined ? undefined : `the flags start member ${describe(other)}`
 }
 
 /**
- * The flags describe a single new member, but the data belongs to a larger cluster. A member may leave the others out of its
- * flags if its name matches, or its address while the data has no name yet.
+ * Describes the mismatch if the flags are those of a single new member, but the data belongs to a larger cluster. A member may
+ * leave the others out of its flags if its name matches, or its address while the data has no name yet.
  */
 function startsSingleMember(
   { name, initialCluster, forceNewCluster }: StartedAs,

@@ -52,7 +52,7 @@ export interface ForceOptions {
 /** Added to the term. The removed members cannot have had this many elections since they lost this one. */
 export const termsAhead = 1_000
 
-/** Error `flag-invalid`: the directory has no data of a member, so there is nothing to continue with. */
+/** Throws `flag-invalid` if the directory has no data of a member, because then there is nothing to continue with. */
 export async function requireMemberData(disk: Disk, dataDirectory: string): Promise<void> {
   if ((await readIdentity(disk, dataDirectory)) !== undefined) return
   throw new QuorateError(
@@ -80,7 +80,8 @@ export async function forceNewCluster(options: ForceOptions): Promise<RaftRestor
   const self =
     findPeer(members, identity.nodeId) ?? findMember(decodeMemberList(identity.members), identity.nodeId)
   assert(self !== undefined, 'the data directory names its own member')
-  // Also the only voter needs the new entry: data nodes may have seen later terms, and a damaged log waits for its lost entries.
+  // Even a member that is the only voter already needs the new entry: data nodes may have seen later terms, and a damaged log
+  // waits for its lost entries.
   if ((await readForcedEnd(disk, dataDirectory)) === undefined)
     await setMark(disk, dataDirectory, `forced-after-${restore.end.term}-${restore.end.index}`)
   const forced = await removeOthers(options, withOnly(members, self))
@@ -88,7 +89,7 @@ export async function forceNewCluster(options: ForceOptions): Promise<RaftRestor
   return forced
 }
 
-/** Where the log ended before the first force since `clearForcedEnd`. Undefined: there was none. */
+/** Returns where the log ended before `--force-new-cluster` first took effect since `clearForcedEnd`. Undefined if it has not. */
 export async function readForcedEnd(disk: Disk, dataDirectory: string): Promise<LostEnd | undefined> {
   for (const name of await disk.list(dataDirectory)) {
     const [, term, index] = /^forced-after-(\d+)-(\d+)$/.exec(name) ?? []

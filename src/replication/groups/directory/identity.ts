@@ -27,7 +27,10 @@ export interface Identity {
   readonly isJoined: boolean
   /** The node belongs to the cluster without a vote, and its group 0 is local. `members` has the core as of its join. */
   readonly isDataMember?: boolean
-  /** A group may have its base in the log of its parent (`reseed`). The file has version 2 then. */
+  /**
+   * A child of a split may have no snapshot yet, so that its first state exists only in its parent's log (`reseed`). The file has
+   * version 2 then.
+   */
   readonly hasUnsavedChild?: boolean
   /** The encoded member list at the first start. */
   readonly members: Uint8Array
@@ -53,7 +56,7 @@ export function encodeIdentity(identity: Identity): Uint8Array {
   return writer.copy()
 }
 
-/** Atomic: a crash leaves the old file or the new one. */
+/** Writes the identity file atomically: a crash leaves the old file or the new one. */
 export async function writeIdentity(disk: Disk, directory: string, identity: Identity): Promise<void> {
   const temporary = `${directory}/${fileName}.new`
   await disk.remove(temporary)
@@ -68,7 +71,7 @@ export async function writeIdentity(disk: Disk, directory: string, identity: Ide
   await disk.syncDirectory(directory)
 }
 
-/** Undefined if the file does not exist. Errors: `data-damaged`, `format-unsupported`. */
+/** Reads the identity file. Undefined if it does not exist. Errors: `data-damaged`, `format-unsupported`. */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
   const path = `${directory}/${fileName}`
   if (!(await disk.exists(path))) return undefined

@@ -1,5 +1,5 @@
 /**
- * groups/directory: whose a data directory is, and what has happened to it. Format: docs/internals/formats/directory.md.
+ * groups/directory: who owns a data directory, and what has happened to it. Format: docs/internals/formats/directory.md.
  *
  * Files in reading order: `identity`, `data-owner` (refuses the directory of another member), `directory-marks`, `drop-replica`
  * (after a move). After an operator has stepped in: `old-copy`, `force-new-cluster`.

@@ -23,7 +23,10 @@ export interface OldCopyWatchOptions {
   /** Differs in each run of the process. A u32. */
   readonly run: number
   readonly gauges: Pick<LogGauges, 'position'>
-  /** No election can protect anything: this node is the only voter of group 0, and the operator has not accepted the loss. */
+  /**
+   * Whether an old copy must stop the node: it is the only voter of group 0, so no other member can restore the lost entries, and
+   * the operator has not accepted the loss.
+   */
   mustStop(): boolean
   readonly host: Pick<GroupHost, 'isOldCopy' | 'foundOldCopy'>
   /** Whether a group still waits for entries that this node has forgotten. */
@@ -42,7 +45,10 @@ const fileVersion = 1
 const peersMax = 2_048
 const seenBytes = 20
 const tickMs = 2_000
-/** The mark outlasts the repair by this many ticks. The catalog may still name groups that the copy has never had. */
+/**
+ * The `old-copy` mark stays for this many ticks after the repair, because the catalog may still name groups that the copy has
+ * never had.
+ */
 const markedTicks = 60
 const advice =
   'This node has started from an old copy of its data directory. It votes in a group only when it has caught up with the ' +
@@ -52,8 +58,9 @@ const advice =
  * Notices that this node has started from an old copy of its disk. It has then forgotten what it acknowledged, and its vote could
  * elect a leader without those entries.
  *
- * Each node tells its peers how far its journal has got, in place of a ping, and they keep that in a file. Their first message on
- * a connection gives it back. So a node learns that it is behind its own past before any request for a vote arrives.
+ * Each node tells its peers how far its journal has got, in place of a ping, and they keep that in a file. A peer's first message
+ * on a connection reports that position back. So a node learns that it is behind its own past before any request for a vote
+ * arrives.
  *
  * A copy goes unnoticed if no peer that it meets has heard from the node since the copy was made.
  *
@@ -103,7 +110,7 @@ export class OldCopyWatch {
     const { logger, host, mustStop, failed } = this.#options
     if (this.#isStopped) return
     if (peerRun !== this.#options.run && peerPosition > this.#start && !this.#options.host.isOldCopy) {
-      // Without the mark, the peer keeps its evidence for the next start.
+      // The node stops without setting the mark, so the peer keeps the newer position and reports it again at the next start.
       if (mustStop()) {
         failed(loneCopyError(from))
         return
@@ -113,7 +120,7 @@ export class OldCopyWatch {
       this.#work()
     }
     const seen = this.#seen.get(from)
-    // The evidence against a peer is kept until that peer has made it durable.
+    // A position that shows a peer to be an old copy is kept until that peer has made its `old-copy` mark durable.
     const isOld = seen !== undefined && seen.run !== run && start < seen.position
     if ((isOld && !isMarked) || (seen?.run === run && seen.position === position)) return
     this.#seen.delete(from)

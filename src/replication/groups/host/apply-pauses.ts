@@ -1,10 +1,10 @@
 import type { GroupLimits } from '../contract/index.ts'
 
-/** Other members may take this many times the length of a pause longer than this one. */
+/** After a pause, this node is patient for this many times its length, because other members may need that much longer. */
 const patienceFactor = 3
-/** In election timeouts. */
+/** The longest patience, in election timeouts. */
 const patienceTimeoutsMax = 30
-/** In election timeouts. Leases must expire even if heavy entries never end. */
+/** The longest grace for leases, in election timeouts. Leases must expire even if heavy entries never end. */
 const graceTimeoutsMax = 10
 
 /**
@@ -20,7 +20,10 @@ export class ApplyPauses {
   readonly #electionMs: number
   /** Start of the first pause after which this node has been patient without a break. */
   #sinceMs = 0
-  /** Counted down by ticks, so that the next pause, in which the entry goes to the store, does not use it up. */
+  /**
+   * The patience that is left. Ticks count it down instead of the clock, so that the next pause, in which the entry goes to the
+   * store, does not use it up.
+   */
   #patienceMs = 0
 
   constructor({ tickMs, electionTicks }: Pick<GroupLimits, 'tickMs' | 'electionTicks'>) {
@@ -28,7 +31,7 @@ export class ApplyPauses {
     this.#electionMs = electionTicks * tickMs
   }
 
-  /** Entries were applied during this time, without a break. */
+  /** Records that entries were applied from `startMs` to `endMs` without a break. */
   applied(startMs: number, endMs: number): void {
     const pauseMs = endMs - startMs
     if (pauseMs <= this.#tickMs) return
@@ -45,7 +48,7 @@ export class ApplyPauses {
     return this.#patienceMs > 0
   }
 
-  /** A deadline that passed less than this time ago is not due yet, because its renewal may wait at a blocked member. */
+  /** Returns how long a deadline must be overdue before it counts, because its renewal may be waiting at a blocked member. */
   graceMs(nowMs: number): number {
     return this.isPatient ? Math.min(nowMs - this.#sinceMs, graceTimeoutsMax * this.#electionMs) : 0
   }

@@ -16,14 +16,20 @@ export interface ContactWatchOptions {
   readonly sharesMachine: boolean
   quorums(): Iterable<Quorum>
   hasPeers(): boolean
-  /** It has no connection, or leaves a ping without a pong. Never this node itself. */
+  /** Whether the peer has no connection, or has not answered a ping. Never true for this node itself. */
   isSilent(peer: NodeId): boolean
 }
 
-/** A peer sends at least two pings in this many intervals, also if its timers are late. */
+/**
+ * A stall can be judged a freeze only if it lasts this many ping intervals. In that time a peer sends at least two pings, even if
+ * its timers are late.
+ */
 const freezeIntervalsMin = 4
 const freezeMsMin = 2_000
-/** TCP may retransmit the lost pings of one peer just as the machine wakes, but hardly those of two. */
+/**
+ * The pings of this many peers prove that a stall was no freeze. TCP may retransmit the lost pings of one peer just as the
+ * machine wakes, but hardly those of two.
+ */
 const witnessesMax = 2
 
 /**
@@ -37,9 +43,12 @@ export class ContactWatch {
   readonly #outages: Outages
   /** The peers whose pings were read since the last tick, or since the last one before a stall. */
   readonly #pinged = new Set<NodeId>()
-  /** Those of them that have pinged twice. One ping may have arrived just before a freeze. */
+  /**
+   * The peers in `#pinged` that have pinged twice. A single ping proves nothing, because it may have arrived just before a
+   * freeze.
+   */
   readonly #witnesses = new Set<NodeId>()
-  /** The peers that had pinged recently by then, each with the time. */
+  /** The peers that had pinged recently as of that tick, each with the time of its last ping. */
   readonly #pingers = new Map<NodeId, number>()
 
   constructor(options: ContactWatchOptions) {

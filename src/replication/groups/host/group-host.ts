@@ -17,7 +17,7 @@ import { RecentWrites } from './recent-writes.ts'
 
 /** A group, as the host uses it. */
 export interface HostedGroup {
-  /** Group 0 replicates the member list. If it fails, the node stops. */
+  /** The number of the group. Group 0 replicates the member list, and the node stops if it fails. */
   readonly number: number
   /** Time between two ticks: a multiple of the host's. */
   readonly tickMs: number
@@ -34,7 +34,7 @@ export interface HostedGroup {
   peerDisconnected(id: NodeId): void
   /** No connection is left, and a new one failed. */
   peerDown(id: NodeId): void
-  /** The disk has proved to be an old copy. */
+  /** Called when the disk has proved to be an old copy, so that the replica may have lost entries. */
   forget?(): void
   stop(): Promise<void>
 }
@@ -42,26 +42,26 @@ export interface HostedGroup {
 export interface MeasuredDisk {
   /** Producers are refused for lack of space. */
   readonly isShort: boolean
-  /** They are throttled or refused for it. */
+  /** Producers are throttled or refused for lack of space. */
   readonly isTight: boolean
-  /** Of the file system, whatever the budget of the node. */
+  /** The free space of the file system, whatever the budget of the node. */
   readonly freeBytes: number
   /** The free space that the replicas of each protocol leave for deletions, while the other voters have room. */
   readonly keptBytes: Readonly<Record<Protocol, number>>
-  /** The other nodes that are alive and have more than that space. */
+  /** The other nodes that are alive and have more free space than `keptBytes`. */
   readonly peersWithRoom: readonly NodeId[]
-  /** Those that are alive and have no more. */
+  /** The other nodes that are alive and have no more than that. */
   readonly peersWithoutRoom: readonly NodeId[]
 }
 
-/** How much worse than a healthy node each one would lead. 0: no worse. */
+/** The severity of each node: how much worse than a healthy node it would lead. 0: no worse. */
 export interface SickNodes {
-  /** This node hands over to one with a lower severity. */
+  /** The severity of this node. It hands its leaderships to nodes with a lower one. */
   readonly ownSeverity: number
   severityOf(id: NodeId): number
 }
 
-/** Less growth of the log is not worth further snapshots. */
+/** `shortenLog` does nothing unless the log has grown by this much. Less is not worth further snapshots. */
 const shortenedBytesMin = 1024 * 1024
 
 /**
@@ -79,7 +79,7 @@ export class GroupHost {
   appliedBytes = 0
   /** The disk of this node is an old copy. Groups that start now may have lost entries. */
   isOldCopy = false
-  /** `memoryShareOf` the groups beside group 0. */
+  /** The part of its usual caches that each group may use; see `memoryShareOf`. */
   memoryShare = 1
   sickNodes: SickNodes = { ownSeverity: 0, severityOf: () => 0 }
   /** How often the groups were asked to release their log. */
@@ -91,7 +91,7 @@ export class GroupHost {
   readonly #maybe: Maybe | undefined
   readonly #tickMs: number
   readonly #groups = new Map<number, HostedGroup>()
-  /** Group 0 has the leases and the members, so it never waits for the others. */
+  /** Group 0, if it has requested a turn. It runs before the others, because it has the leases and the members. */
   #dueCore: HostedGroup | undefined
   /** The others that have requested a turn, in that order. Each is in the queue once. */
   readonly #due: HostedGroup[] = []
@@ -213,7 +213,7 @@ export class GroupHost {
  * only out of space (see `SpaceWatch`) does not affect the others.
  */
 export class DiskCondition {
-  /** Undefined if nobody measures it. */
+  /** The last measurement of the disk. Undefined if nobody measures it. */
   measured: MeasuredDisk | undefined
   /** The last write of any group took at least this long. `DiskWatch` measures it in ticks. */
   lastWriteMs = 0

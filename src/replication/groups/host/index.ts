@@ -3,7 +3,7 @@
  *
  * Files in reading order: `group-host` gives the groups ticks, turns and messages, and has the condition of their disk.
  * `apply-pauses` (patience with peers after a heavy entry), `contact-watch` (the outages of this node), `move-pace` (the throttle
- * of moves), `recent-writes` (what no measurement of the disk has seen), `group-logger` (marks the log lines of a group).
+ * of moves), `recent-writes` (writes since the disk was measured), `group-logger` (marks the log lines of a group).
  */
 export type { ApplyPauses } from './apply-pauses.ts'
 export { ContactWatch, type Quorum } from './contact-watch.ts'

@@ -4,7 +4,9 @@ import type { LogRead, Message, RaftView } from '../../raft/index.ts'
 import type { GroupLimits } from '../contract/index.ts'
 import { epochOf, type WantedVoters } from '../membership/index.ts'
 
-/** Unused time counts for this long. A refused append is sent again with the next heartbeat, which comes sooner. */
+/**
+ * Unused allowance is saved for this long. That is enough: an append that was held back is sent again with the next heartbeat.
+ */
 const savedMsMax = 1_000
 /** A transfer that waits notices a new pace, or its end, within this time. */
 const pollMs = 50
@@ -12,9 +14,9 @@ const pollMs = 50
 /** The throttle for moves: what they send from this node, and what they fetch to it. Default: none. */
 export interface Transfers {
   bytesPerSecond: number
-  /** They replace that in one direction. */
+  /** Rates that replace `bytesPerSecond` for one direction. */
   overrides: { readonly sent?: number | undefined; readonly fetched?: number | undefined }
-  /** Since the start. Each byte of a move counts on one of its two nodes. */
+  /** The bytes moved since the start. Each byte of a move counts on only one of its two nodes. */
   readonly movedBytes: number
 }
 
@@ -39,7 +41,7 @@ export class MovePace implements Transfers {
     return this.#sent.used + this.#fetched.used
   }
 
-  /** Whether these bytes may be sent now. If so, they count. */
+  /** Whether these bytes may be sent now. If so, they are counted as sent. */
   maySend(bytes: number): boolean {
     if (this.isSendingAhead) return false
     this.#sent.used += bytes

@@ -1,4 +1,4 @@
-/** The store and the files are written about a second after the log. */
+/** A write counts as recent for at least this long, because the store and the files are written about a second after the log. */
 const delayMs = 1_500
 
 /** Counts the bytes that the last measurement of the disk may not have seen. */
@@ -15,7 +15,7 @@ export class RecentWrites {
     this.#newerBytes += bytes
   }
 
-  /** The disk was measured now. */
+  /** Records that the disk was just measured, and forgets the writes that this measurement has certainly seen. */
   measured(nowMs: number): void {
     if (nowMs - this.#newerSinceMs < delayMs) return
     this.#olderBytes = this.#newerBytes

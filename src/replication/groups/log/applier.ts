@@ -59,11 +59,13 @@ interface Running<Result> {
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>
   readonly #share: Share
-  /** Needs no limit of its own: raft delivers at most two batches ahead. */
+  /**
+   * The committed entries that wait to be applied. The queue needs no limit of its own: raft delivers at most two batches ahead.
+   */
   readonly #committed = new RingQueue<Entry>(Number.MAX_SAFE_INTEGER)
   #appliedEnd: EntryId
   #appliedBytes = 0
-  /** Its entry is the first of `#committed`. */
+  /** The paused command. Its entry is the first of `#committed`. */
   #running: Running<Result> | undefined
   #afterRunning: (() => void)[] = []
 
@@ -117,7 +119,7 @@ export class Applier<Result> {
       if (!isApplied) break
       this.#committed.shift()
       done++
-      // The store and snapshots have waited for this moment between two commands.
+      // End the slice after a paused command: the store and snapshots have been waiting for a moment between two commands.
       if (wasPaused) break
     }
     this.#share.spendOnApplying(endMs - startMs)
@@ -132,7 +134,10 @@ export class Applier<Result> {
     this.#appliedEnd = end
   }
 
-  /** The state is lost. The snapshot that replaces it contains the waiting entries, or raft returns them again. */
+  /**
+   * Drops all waiting entries, because the state is lost. The snapshot that replaces it contains them, or raft returns them
+   * again.
+   */
   stateLost(): void {
     this.#dropUpTo(Number.POSITIVE_INFINITY)
   }
@@ -142,7 +147,10 @@ export class Applier<Result> {
     this.#endRunning()
   }
 
-  /** The store is damaged, or too far behind. It cannot take the changes of a paused command, so that one never waits. */
+  /**
+   * Whether applying must wait, because the state is damaged or the store is too far behind. A paused command never waits for the
+   * store, which cannot take its changes before it has ended.
+   */
   get #isHeld(): boolean {
     if (this.#options.comparison.isDamaged) return true
     if (this.#running !== undefined) return false
@@ -172,7 +180,7 @@ export class Applier<Result> {
     }
   }
 
-  /** Returns false if the entry is paused. */
+  /** Applies or continues one entry. Returns false if its command is paused. */
   #apply(entry: Entry, nowMs: number): boolean {
     const { machine, members, host, comparison } = this.#options
     assert(entry.index === machine.appliedIndex + 1, 'entries are applied in order, each once')
@@ -239,7 +247,7 @@ export interface StoreFlusherOptions<Result> {
   readonly machine: StateMachine<Result>
   /** Undefined if the state has no store. Then only its snapshots are durable. */
   readonly backend: StateBackend | undefined
-  /** Undefined if snapshots contain the whole state. */
+  /** Set if the group has files outside its snapshots. */
   readonly files?: object | undefined
   readonly time: Time
   readonly limits: FlushLimits & Pick<GroupLimits, 'flushIntervalMs'>
@@ -264,7 +272,7 @@ export class StoreFlusher<Result> {
   #lastFlushMs: number
   #durableIndex: number
   #isDiskFull = false
-  /** From `settle` until `replaced`. The install commits for itself meanwhile. */
+  /** True from `settle` until `replaced`. Meanwhile the install of a snapshot makes its own commits. */
   #isDiscarded = false
   #isStopped = false
   /** Callers of `reach`. */
@@ -291,7 +299,7 @@ export class StoreFlusher<Result> {
     if (this.#underWay !== undefined || this.#isStopped) return
     const { machine, time, limits, maybe } = this.#options
     const { operations, bytes } = machine.pending
-    // The machine had no batch for them, because a command was paused.
+    // Callers of `reach` may be waiting for a commit that could not start, because a command was paused.
     if (this.#waiting.length > 0) this.flush()
     if (operations === 0 || this.#underWay !== undefined) return
     const sinceMs = time.monotonicMs() - this.#lastFlushMs
@@ -329,9 +337,9 @@ export class StoreFlusher<Result> {
   }
 
   /**
-   * Resolves when no commit is running, and none starts until `replaced`. The caller must discard the state, because a batch that
-   * the store has no room for is given up: only the next state may make that room. Files outlive the state, so their batch is
-   * completed.
+   * Resolves when no commit is running, and starts none until `replaced`. The caller must then discard the state. A batch for
+   * which the store has no room is given up, because only the next state may make that room. A batch for files is completed,
+   * because files outlive the state.
    */
   async settle(): Promise<void> {
     this.#isDiscarded = true
@@ -345,14 +353,14 @@ export class StoreFlusher<Result> {
     this.#resolveWaiting()
   }
 
-  /** Returns false if there is nothing to commit, or if the last batch has failed. */
+  /** Starts a commit. Returns false if there is nothing to commit, or if the last batch has failed. */
   #start(): boolean {
     const taken = this.#isDiscarded ? undefined : this.#options.machine.takeBatch()
     if (taken === undefined) return false
     this.#lastFlushMs = this.#options.time.monotonicMs()
     this.#underWay = this.#commit(taken).finally(() => {
       this.#underWay = undefined
-      // They wait for entries that were applied after the last batch was taken.
+      // The remaining callers of `reach` wait for entries that were applied after this batch was taken.
       if (this.#waiting.length > 0) this.flush()
     })
     return true

@@ -13,9 +13,15 @@ export interface DiskWatchOptions {
   readonly disk: Pick<DiskCondition, 'reportHung' | 'lastWriteMs'>
 }
 
-/** Disks that are alike finish the same write at different times, the more so the slower they are. */
+/**
+ * The disk may be behind by this many times the usual duration of a write. Even equal disks finish the same write at different
+ * times, the more so the slower they are.
+ */
 const slownessFactor = 4
-/** In election timeouts. A follower that catches up is busy, and writes at once what the others have stored over a long time. */
+/**
+ * How long a follower may be behind, in election timeouts. A follower that catches up is busy, and writes at once what the others
+ * have stored over a long time.
+ */
 const followerPatience = 6
 
 /**
@@ -23,9 +29,10 @@ const followerPatience = 6
  * node cannot acknowledge anything, and as leader it would delay every client. A follower gets more time. A disk that
  * finishes syncs does not hang, also if one write needs several of them.
  *
- * If the other disks are slow too, a new leader would not help. So this one must then be behind for several times as long as they
- * take. The same holds after a slow write of its own: `server/sickness` compares slow disks, by what all nodes tell. A slow write
- * of another group counts too. The groups share one log, so a write can wait for that sync and then for its own.
+ * If the other disks are slow too, a new leader would not help. So this disk must then be behind for several times as long as
+ * they take. The same holds after a slow write of its own, because a disk that is only slow is left to `server/sickness`, which
+ * compares the reports of all nodes. A slow write of another group counts too. The groups share one log, so a write can wait for
+ * that sync and then for its own.
  */
 export class DiskWatch {
   readonly #options: DiskWatchOptions
@@ -36,7 +43,7 @@ export class DiskWatch {
   #timed = { index: 0, ticks: 0, isStored: true }
   /** How long the fastest member took for the last timed entry that it has stored. */
   #fastestTicks = 0
-  /** How long its own last write took, and the current one so far. */
+  /** How long the last write of this replica took, and the current one so far. */
   readonly #own = { durableIndex: 0, lastTicks: 0, ticks: 0 }
 
   constructor(options: DiskWatchOptions) {
@@ -54,9 +61,9 @@ export class DiskWatch {
     // An idle disk is the usual case, and needs no look at the other members.
     const isWaiting = storage.ticksUnderWay > 0 && newestStored(raft) > durableIndex
     this.#ticksBehind = isWaiting ? Math.min(this.#ticksBehind + 1, storage.ticksUnderWay) : 0
-    // A leader that has resigned for its disk must stay reported.
+    // A leader that has resigned for its disk keeps the short limit. With that of a follower, the report would end too early.
     const timeouts = raft.role === 'leader' || this.#isBehind ? 1 : followerPatience
-    // The first tick may have come at once, so it does not count.
+    // The first tick of a write may come right after its start, so it does not count.
     const isBehind = this.#ticksBehind > timeouts * limits.electionTicks + slownessFactor * (usualTicks - 1)
     if (isBehind === this.#isBehind) return
     this.#isBehind = isBehind
@@ -68,7 +75,7 @@ export class DiskWatch {
     const own = this.#own
     if (raft.durableIndex !== own.durableIndex) {
       own.lastTicks = own.ticks
-      // The first tick may have come at once.
+      // The first tick of a write may come right after its start, so it does not count.
       disk.lastWriteMs = Math.max(0, own.ticks - 1) * limits.tickMs
     }
     own.durableIndex = raft.durableIndex

@@ -1,5 +1,5 @@
 /**
- * groups/log: the way of a command through the log of one group. It is proposed, stored and applied.
+ * groups/log: the path of a command through the log of one group. It is proposed, stored and applied.
  *
  * Files in reading order:
  * - `proposals`: the writes that wait, and the payload of a log entry. `logged-entry` shows one to people.

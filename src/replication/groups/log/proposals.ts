@@ -36,7 +36,7 @@ export interface ProposalsOptions {
   readonly maybe?: Maybe | undefined
   readonly disk: Pick<DiskCondition, 'isFull'>
   readonly condition: Pick<StateCondition, 'phase'>
-  /** Identifies this run of the process. Commands that have it in their envelope have their caller here. */
+  /** Identifies this run of the process. The caller of a command whose envelope has this value is on this node. */
   readonly incarnation: Incarnation
   readonly machine: Pick<StateMachine<unknown>, 'clusterVersionFor'>
   clusterVersion(): number
@@ -49,7 +49,7 @@ interface Proposal<Result> {
   /** Its number in the envelope. It gets a new one each time it is proposed. */
   sequence: number
   readonly command: Uint8Array
-  /** See `ProposeOptions`. False once an entry was made there, because entries never change. */
+  /** See `ProposeOptions`. It becomes false once an entry was made in that space, because an entry must never change. */
   hasHeadSpace: boolean
   readonly leaderTerm: number | undefined
   readonly timeMs: number | undefined
@@ -59,7 +59,10 @@ interface Proposal<Result> {
   reject(error: QuorateError): void
   /** The term in which it was proposed, or `inQueue`. */
   term: number
-  /** If it is ever committed, it is committed in `term` and applied here. So when a later term is applied here, it is lost. */
+  /**
+   * Whether this node will see the command's fate: if it is ever committed, it is committed in `term` and applied here. So once a
+   * later term is applied here, the command is lost. False after a snapshot has replaced entries.
+   */
   isTraced: boolean
 }
 
@@ -155,7 +158,7 @@ export class Proposals<Result> {
     this.#options.send(from, { kind: 'forwardRefused', code, sequences })
   }
 
-  /** On the leader: proposes a command that has no caller. Returns the reason if it was not accepted. */
+  /** On the leader: proposes a command that has no caller. Returns the error code if it was not accepted. */
   proposeOwn(command: Uint8Array): ErrorCode | undefined {
     if (this.#isTooNew(command)) return 'cluster-version-too-low'
     return this.#append([{ sequence: 0, command }], this.#options.incarnation)
@@ -193,8 +196,8 @@ export class Proposals<Result> {
   }
 
   /**
-   * An entry of this term is applied here. Commands of earlier terms that were not applied before it are never committed. They
-   * are queued again; returns true if there are any.
+   * Records that an entry of `term` is applied here. Pending commands of earlier terms can then never be committed, so they are
+   * queued again. Returns true if there are any.
    */
   appliedUpTo(term: number): boolean {
     if (term === this.#appliedTerm) return false
@@ -222,12 +225,15 @@ export class Proposals<Result> {
     for (const proposal of this.#takeQueue()) this.#putIntoQueue(proposal)
   }
 
-  /** The results of proposed commands can no longer be seen here. Queued commands continue to wait. */
+  /**
+   * Rejects the proposed commands with `outcome-unknown`, because their results cannot be seen here. Queued commands continue to
+   * wait.
+   */
   failProposed(cause: string): void {
     this.#abandon(({ term }) => term !== inQueue, unknownText(cause))
   }
 
-  /** The group has ended. */
+  /** Rejects all pending commands, because the group has ended. */
   end(cause: string): void {
     this.#abandon(() => true, unknownText(cause), stoppedError)
   }
@@ -248,8 +254,8 @@ export class Proposals<Result> {
       return new QuorateError('cluster-version-too-low', `${text}: the version is ${clusterVersion()}`)
     }
     if (this.#options.disk.isFull) return new QuorateError('disk-full', 'the disk of this node is full')
-    // The caller gets the result when the command is applied here. That may never happen, because the snapshot with the new state
-    // may already contain the command.
+    // The caller gets the result when the command is applied here. Without a state that may never happen, because the snapshot
+    // with the new state may already contain the command.
     if (this.#options.condition.phase === 'lost') return new QuorateError('no-leader', stateLostText)
     const isFull =
       this.#queue.isFull || this.#open.size >= waitingMax || this.#queuedBytes >= updateQueueBytesMax
@@ -299,7 +305,10 @@ export class Proposals<Result> {
     return batch
   }
 
-  /** Refuses the abandoned writes. One that must wait goes back into the queue, with all that follow it. */
+  /**
+   * Returns the commands that may start now, and refuses those whose clients have given up. A command whose guard says `wait`
+   * goes back into the queue, with all that follow it.
+   */
   #startable(batch: readonly Proposal<Result>[]): Proposal<Result>[] {
     const nowMs = this.#options.time.monotonicMs()
     const startable: Proposal<Result>[] = []
@@ -341,7 +350,10 @@ export class Proposals<Result> {
     }
   }
 
-  /** Sends the commands once. If the message is lost, an entry of the next term shows it. */
+  /**
+   * Sends the commands to the leader, once. If the message is lost, they are proposed again when an entry of a later term is
+   * applied.
+   */
   #forward(leader: NodeId, batch: readonly Proposal<Result>[]): void {
     const { raft, limits, incarnation } = this.#options
     const { high, low } = incarnation
@@ -381,7 +393,7 @@ export class Proposals<Result> {
     }
   }
 
-  /** These commands are in no log. If the leader is gone or hands over, the next leader gets them. */
+  /** Handles commands that were refused, and so are in no log. If the leader is gone or hands over, the next leader gets them. */
   #handleRefusal(batch: readonly Proposal<Result>[], code: ErrorCode): void {
     if (code === 'no-leader') {
       this.#isHeldBack = true

@@ -36,7 +36,7 @@ export class ReplicaComparison {
   hasNewDigest = false
   readonly #options: ReplicaComparisonOptions
   readonly #digests = new DigestComparison()
-  /** No majority of the voters has the same state. This node is about to stop. */
+  /** Whether the comparison has found no majority of the voters with the same state. This node is then about to stop. */
   #isUndecided = false
   #problem: string | undefined
   /** Why the state is known to be wrong without a comparison. */

@@ -1,6 +1,6 @@
 import { freeMemory, RingQueue } from '../../../base/util/index.ts'
 
-/** Smaller entries cost the garbage collector little. */
+/** Only entries of at least this size are freed explicitly. Smaller ones cost the garbage collector little. */
 const freedBytesMin = 8 * 1024
 
 /**
@@ -8,7 +8,7 @@ const freedBytesMin = 8 * 1024
  * run for every few megabytes that clients send, and take half of the CPU time.
  */
 export class SentEntries {
-  /** The log limits what it has in memory, so the queue needs no limit of its own. */
+  /** The entries to free, oldest first. The log limits what it has in memory, so the queue needs no limit of its own. */
   readonly #entries = new RingQueue<{ readonly index: number; readonly bytes: Uint8Array }>(
     Number.MAX_SAFE_INTEGER,
   )

@@ -15,9 +15,9 @@ export interface SpaceWatchOptions {
   failed(error: unknown): void
 }
 
-/** An entry is written to the log, and then to the store or the files. */
+/** An entry takes space twice: it is written to the log, and then to the store or the files. */
 const copiesOnDisk = 2
-/** The pause between two searches for deleted data. It is longer if the last one took long. */
+/** The pause between two searches for deleted data: `factor` times the duration of the last search, within these bounds. */
 const discardPause = { msMin: 2_000, factor: 10, msMax: 30_000 }
 
 /**
@@ -44,10 +44,10 @@ export class SpaceWatch {
   }
 
   /**
-   * The part of an append that the replica stores. Undefined: none, which looks to the leader like a lost message.
-   *
-   * A replica catches up faster than its disk is measured. So it counts those entries, and takes only as many as fit. Entries
-   * that are not committed yet come at the pace of clients, who may be waiting for this replica.
+   * Returns the part of an append that the replica stores. Undefined: none, which looks to the leader like a lost message.
+   * A replica that catches up writes faster than its disk is measured. So it counts the bytes of those entries, and takes only as
+   * many as fit. Entries that are not committed yet are not limited: they come at the pace of clients, who may be waiting for
+   * this replica.
    */
   admit(request: AppendRequest): AppendRequest | undefined {
     const { entries, previous, commit } = request

@@ -29,7 +29,7 @@ export class StateCondition {
   /** Only in `serving` is the state read, saved and applied to. */
   phase: StatePhase = 'serving'
   readonly #options: StateConditionOptions
-  /** A snapshot replaces the lost state. */
+  /** Whether a snapshot is replacing a lost state. */
   #isRepairing = false
   #isMarked = false
   #marking: Promise<void> = Promise.resolve()
@@ -62,12 +62,14 @@ export class StateCondition {
     return this.#lossCount
   }
 
-  /** No majority has confirmed the new state yet. If it is wrong as well, the node stops. */
+  /** Whether the state was repaired and no majority has confirmed it yet. If it is wrong as well, the node stops. */
   get isOnProbation(): boolean {
     return this.#isOnProbation
   }
 
-  /** The state is wrong. `discard` resolves when it can no longer be read; then the mark is set. */
+  /**
+   * Gives up a wrong state. The mark is set after `discard` has resolved, which it does when the state cannot be read any more.
+   */
   lose(leastIndex: number, discard: () => Promise<void>): void {
     this.#lose(leastIndex)
     this.#marking = this.#discardAndMark(discard).catch((error: unknown) => this.#options.failed(error))

@@ -29,9 +29,12 @@ const installRetryTicks = 10
 export class StorageQueue {
   readonly #options: StorageQueueOptions
   #queue: StorageOperation[] = []
-  /** Writes that the log has and that are not yet durable. */
+  /** Writes that were passed to the log and are not yet durable. */
   #underWay: WriteOperation[] = []
-  /** Writes that failed because the disk is full, oldest first. An install that failed so is at the head of `#queue` again. */
+  /**
+   * Writes that failed because the disk is full, oldest first. An install that failed for that reason returns to the head of
+   * `#queue`.
+   */
   #refused: WriteOperation[] = []
   #ticksToInstall = 0
   #installing: InstallOperation | undefined

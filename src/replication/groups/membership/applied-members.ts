@@ -54,8 +54,8 @@ export class AppliedMembers {
   }
 
   /**
-   * The applied configuration and all later ones in the log. Raft uses the last one, and any of them can be the one that stays.
-   * After a start, even committed ones can be unapplied until the group has a leader.
+   * The applied configuration and all later ones in the log. Raft uses the last one, but a truncation can make any of them the
+   * last. After a start, even committed ones can be unapplied until the group has a leader.
    */
   get possible(): readonly Configuration[] {
     const later = this.#options.raft.configurations.filter(({ index }) => index > this.#index)

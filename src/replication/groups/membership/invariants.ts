@@ -1,11 +1,11 @@
-// What each configuration keeps that a leader proposes. A forced one, after the loss of a majority, is not checked.
+// Assertions on each configuration that a leader proposes. A forced one, after the loss of a majority, is not checked.
 import { assert } from '../../../base/util/index.ts'
 import type { Configuration, ConfigurationChange } from '../../raft/index.ts'
 import type { MemberList } from './members.ts'
 import { findMember } from './membership.ts'
 import { epochOf, type WantedVoters } from './placed.ts'
 
-/** A change of the member list of group 0. */
+/** Checks a change of the member list of group 0. */
 export function checkMemberChange(before: MemberList, next: MemberList): void {
   assert(next.clusterVersion >= before.clusterVersion, 'the cluster version never falls')
   for (const { id, isLearner, directoryId } of next.members) {
@@ -29,7 +29,7 @@ export function checkMemberChange(before: MemberList, next: MemberList): void {
   }
 }
 
-/** A step of a placed group towards `wanted`. */
+/** Checks a step of a placed group towards `wanted`. */
 export function checkMove(current: Configuration, change: ConfigurationChange, wanted: WantedVoters): void {
   assert(epochOf(change.context) >= epochOf(current.context), 'the epoch of a group never falls')
   assert(

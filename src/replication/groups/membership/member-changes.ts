@@ -56,13 +56,13 @@ export interface MemberChangesOptions extends MemberRemovalOptions {
   appliedIndex(): number
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
   readBarrier(options: CallOptions): Promise<void>
-  /** This leader has a new entry, so the group needs a turn. */
+  /** Called when this leader has appended an entry, so that the group gets a turn. */
   proposed(): void
   isStopped(): boolean
   failed(error: unknown): void
 }
 
-/** Time to store the entry that proves a majority, in election timeouts. A voter with a stuck disk does not make it. */
+/** The time for storing the entry that proves a majority, in election timeouts. A voter with a stuck disk misses it. */
 const storingTimeoutsMax = 3
 
 /** After these errors, the request is sent again until its deadline. */
@@ -87,7 +87,7 @@ export class MemberChanges {
   /** This leader is promoting a learner that has caught up. */
   #isPromoting = false
   readonly #removal: MemberRemoval
-  /** Completes the pending calls that remove this member. */
+  /** The callbacks that complete the pending calls which remove this member. */
   readonly #ownRemovals = new Set<() => void>()
 
   constructor(options: MemberChangesOptions) {
@@ -123,8 +123,8 @@ export class MemberChanges {
   }
 
   /**
-   * A peer has applied the removal of this member, which may never hear of that commit. Completes the calls that asked for the
-   * removal here, and returns whether there were any.
+   * Called when a peer has applied the removal of this member, which may never hear of that commit. Completes the calls that
+   * asked for the removal here, and returns whether there were any.
    */
   confirmOwnRemoval(): boolean {
     const calls = [...this.#ownRemovals]
@@ -193,7 +193,7 @@ export class MemberChanges {
             throw isQuorateError(reason) ? unknownOutcome(reason) : reason
           })
           if (includesChange(applied.list, request)) return this.#options.appliedIndex()
-          // That says nothing about the change that was started before.
+          // A refused retry says nothing about the attempt that may have started before.
           if (isQuorateError(error, 'overloaded')) throw unknownOutcome(error)
         }
         if (!isQuorateError(error, ...temporaryErrors)) throw error
@@ -267,7 +267,10 @@ export class MemberChanges {
     this.#propose(changeMemberList(list, request, this.view))
   }
 
-  /** Tells the other groups to change first. The caller retries until they have. */
+  /**
+   * Proposes `prepared`, a list that tells the other groups to change first, and throws `change-in-progress`. The caller retries
+   * until they have changed.
+   */
   #prepare(list: MemberList, prepared: MemberList, reason: string): never {
     if (!equalBytes(encodeMemberList(prepared), encodeMemberList(list))) this.#propose(prepared)
     throw new QuorateError('change-in-progress', reason)
@@ -281,7 +284,10 @@ export class MemberChanges {
       this.#proposeAtTick(withoutRemoval(applied.list))
   }
 
-  /** Proposes a change of the applied list, unless a newer one exists. A refusal, as during a transfer, only delays it. */
+  /**
+   * Proposes `list`, a change of the applied list, unless a newer list is in the log. If raft refuses, as during a transfer of
+   * the leadership, a later tick tries again.
+   */
   #proposeAtTick(list: MemberList): void {
     const { raft, applied } = this.#options
     const { outgoing, context } = raft.configuration

@@ -3,10 +3,9 @@ import type { Configuration } from '../../raft/index.ts'
 import { decodeMemberList, type MemberList } from './members.ts'
 
 /**
- * The members that can have data outside the log, such as that of Redis clients.
- *
- * After a start without a majority, the last members can be only in the `newest` configuration. They hold replicas already.
- * A learner that has never started has none, and must not count for a majority: it may never come.
+ * Returns the members that can have data outside the log, such as that of Redis clients.
+ * After a start without a majority, the members that were added last may be only in the `newest` configuration, but they hold
+ * replicas already. A learner that has never started has no data, and must not count for a majority: it may never come.
  */
 export function idsWithData(applied: MemberList, newest: Configuration, self: NodeId): readonly NodeId[] {
   const known = [...applied.members, ...applied.leaving]

@@ -19,7 +19,7 @@ export interface GroupVotes {
 /** What the catalog says about the groups beside group 0. */
 export interface CatalogedGroups {
   isPlaced(group: number): boolean
-  /** The placed groups that have a replica on this node of the cluster, or are moving there. */
+  /** Returns the placed groups that have a replica on node `id`, or are moving there. */
   placedOn(id: NodeId): readonly number[]
   /** Whether a group follows the members of group 0, and has never run on this node. */
   hasUnstarted(): boolean
@@ -33,9 +33,9 @@ export interface MemberRemovalOptions {
   readonly cataloged?: (() => CatalogedGroups | undefined) | undefined
 }
 
-/** Election timeouts without a request after which a removal is cancelled. The caller repeats it with every tick. */
+/** Election timeouts without a request after which a removal is cancelled. The caller repeats its request with every tick. */
 const abandonedTimeouts = 1
-/** The same while replicas move away from the member. They go on through a pause between two calls. */
+/** Replaces `abandonedTimeouts` while replicas move away from the member, so that the moves outlast a pause between two calls. */
 const abandonedDrainTimeouts = 10
 const othersFirst = 'the other groups have to change their participants first'
 
@@ -56,7 +56,7 @@ export class MemberRemoval {
     this.#options = options
   }
 
-  /** Runs the handling of a request. */
+  /** Runs `handle` for a request to remove a member. The removal does not count as abandoned meanwhile. */
   async requested(term: number, handle: () => Promise<void>): Promise<void> {
     this.#requests++
     try {
@@ -67,7 +67,7 @@ export class MemberRemoval {
     }
   }
 
-  /** Called at each tick while the member is marked. */
+  /** Whether nobody requests the removal any more. Called at each tick while the member is marked. */
   isAbandoned(id: NodeId, term: number): boolean {
     const { time, limits, cataloged } = this.#options
     const nowMs = time.monotonicMs()
@@ -79,7 +79,7 @@ export class MemberRemoval {
     )
   }
 
-  /** Why the member must stay for now, as far as this node knows. */
+  /** Returns why the member must stay for now, as far as this node knows, or undefined. */
   obstacle(list: MemberList, id: NodeId): string | undefined {
     const { otherGroups, cataloged } = this.#options
     const placed = cataloged?.()?.placedOn(id).length ?? 0
@@ -92,7 +92,10 @@ export class MemberRemoval {
     return isUnknown ? 'the leader has not started all groups' : undefined
   }
 
-  /** The same after asking the other groups, which may have a vote that this node has not seen. Error: `change-in-progress`. */
+  /**
+   * Like `obstacle`, but also asks the leaders of the other groups, where the member may have a vote that this node has not seen.
+   * Error: `change-in-progress`.
+   */
   async confirmedObstacle(list: MemberList, id: NodeId): Promise<string | undefined> {
     const { otherGroups, limits } = this.#options
     const groups = otherGroups()
@@ -111,7 +114,7 @@ export class MemberRemoval {
   }
 }
 
-/** Whether another group may give the member a vote. One that has never run has no log to earn it with. */
+/** Whether another group may give the member a vote. A member that has never run cannot have caught up, so it gets none. */
 function mayVote(list: MemberList, id: NodeId): boolean {
   const member = findMember(list, id)
   return member !== undefined && (!member.isLearner || (member.promoteWhenReady && member.directoryId !== 0n))

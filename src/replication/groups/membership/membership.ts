@@ -132,7 +132,7 @@ function addMember(
   checkUrls(request.peerUrls)
   const id = memberIdOf(request.peerUrls, request.salt)
   const holder = findByUrls(list, request.peerUrls)
-  // The sender retries if the response was lost.
+  // The same request was applied before: its sender retries if the response was lost.
   if (holder?.id === id) return list
   if (holder !== undefined) {
     const text = `member ${formatId(holder.id)} already has one of the peer URLs ${request.peerUrls.join(',')}`

@@ -15,7 +15,7 @@ export interface NeededMajority {
   readonly count: number
 }
 
-/** Undefined: the change does not affect the voters. */
+/** Returns the majority that a change needs, or undefined if the change does not affect the voters. */
 export function neededMajority(
   { members }: MemberList,
   request: MembershipRequest,

@@ -44,8 +44,9 @@ export function isResponsive(
 }
 
 /**
- * The participants that the other groups should have: the members of group 0. A member votes in the other groups before group 0
- * gives it a vote, and no longer when group 0 removes it. So no group survives the loss of fewer members than group 0.
+ * The participants that the other groups should have: the members of group 0. A member gets its vote in the other groups before
+ * it does in group 0, and loses it there before group 0 removes it. So every group survives the loss of as many members as group
+ * 0 does.
  */
 export function participantsFor({ members }: MemberList): Participants {
   const mayVote = ({ isLearner, promoteWhenReady, isBeingRemoved }: MemberRecord): boolean =>

@@ -13,7 +13,7 @@ export interface WantedVoters {
   readonly voters: readonly NodeId[]
   /** During a move: the nodes that may have had a replica before. */
   readonly former?: readonly NodeId[] | undefined
-  /** During a move: the processes of the member that this node belongs to. They fail together. Default: none. */
+  /** During a move: the nodes that are processes of the member to which this node belongs. They fail together. Default: none. */
   readonly siblings?: readonly NodeId[]
 }
 
@@ -23,10 +23,12 @@ export interface PeerReadiness {
   isCaughtUp(id: NodeId): boolean
 }
 
-/** Above all versions of the member list, which is the context in group 0. */
+/**
+ * The first byte of the context of a placed group. It is above all versions of the member list, which is the context in group 0.
+ */
 const placedMark = 128
 
-/** 0: the group follows the members of group 0. */
+/** Returns the epoch in the context of a configuration. 0: the group follows the members of group 0. */
 export function epochOf(context: Uint8Array): number {
   return context[0] === placedMark ? new ByteReader(context, 1).varint() : 0
 }
@@ -45,8 +47,8 @@ export function contextOf(epoch: number): Uint8Array {
  * than before or after the move. A leader that leaves keeps its vote through that change. It can then hand over to any of the new
  * voters, and learns the outcome of what it has proposed.
  *
- * A leader that its sibling replaces does not: their machine would have two of four votes, and the group would stop with it. That
- * leader hands over to a voter that stays, which then makes the change.
+ * A leader that its sibling replaces does not keep its vote: their machine would have two of four votes, and the group would stop
+ * with it. That leader hands over to a voter that stays, which then makes the change.
  */
 export function nextMove(
   current: Configuration,
@@ -70,7 +72,7 @@ export function nextMove(
   return isSame && epoch === wanted.epoch ? undefined : { voters, learners, context: contextOf(wanted.epoch) }
 }
 
-/** `appliedIndex` is that of the last applied configuration. */
+/** Returns the newest configuration as `GroupReplicas`. `appliedIndex` is the index of the last applied configuration. */
 export function replicasOf(
   { configuration, configurations }: RaftNode,
   appliedIndex: number,

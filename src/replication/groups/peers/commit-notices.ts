@@ -27,7 +27,10 @@ export class CommitNotices {
     this.#send = send
   }
 
-  /** Sees each message before it is sent, and returns true if it keeps it. Any other kind of message takes the notices along. */
+  /**
+   * Call it for each message before sending it. Returns true if the message is held back. Any message other than an append first
+   * sends the held notices.
+   */
   holds(group: number, message: PeerMessage, nowMs: number): boolean {
     if (message.kind !== 'appendRequest') {
       this.flush()
@@ -45,7 +48,7 @@ export class CommitNotices {
     return false
   }
 
-  /** A client of the peer waits until its write is applied there. */
+  /** Records that the peer has forwarded a write. Its client waits until the write is applied there, so notices must not wait. */
   peerForwarded(): void {
     this.#forwardMs = this.#time.monotonicMs()
   }

@@ -3,7 +3,7 @@
  * and receives on those that it has accepted. Reasons: docs/internals/design/network.md.
  *
  * Files in reading order: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives) with `transit-watch`,
- * `outdated-peers`, `known-directories` (detects a member that has lost its data), `join` (the first question of a new member).
+ * `outdated-peers`, `known-directories` (detects a member that has lost its data), `join` (the first request of a new member).
  */
 export { askOne, askWhoIAm, listenAsNotFounded } from './join.ts'
 export { redialMsMax } from './peer-channel.ts'

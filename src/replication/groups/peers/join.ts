@@ -79,8 +79,8 @@ export async function askOne(
 }
 
 /**
- * Tells those who ask that this node has no data. It stands in for the peer listener, which needs an identity. Errors:
- * `address-in-use`, `address-invalid`.
+ * Listens for peers while this node has no data, and tells each that asks so. The usual peer listener cannot, because it needs an
+ * identity. Errors: `address-in-use`, `address-invalid`.
  */
 export async function listenAsNotFounded(
   { network, time, addresses }: { network: Network; time: Time; addresses: readonly Address[] },

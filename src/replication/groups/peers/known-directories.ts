@@ -5,8 +5,8 @@ import { findPeer, type MemberList } from '../membership/index.ts'
  * Remembers the data directory of each member, to detect a member that lost its data. Such a member has forgotten its votes
  * and the entries that it acknowledged.
  *
- * The member list has the id of the directory once the member has published it. Before that, the first id since the start of
- * this node counts.
+ * The member list has the id of the directory once the member has published it. Before that, the first id that this node has seen
+ * since its start counts.
  */
 export class KnownDirectories {
   readonly #firstSeen = new Map<NodeId, bigint>()

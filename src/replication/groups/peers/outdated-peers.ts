@@ -1,15 +1,18 @@
 import type { Time } from '../../../base/io/index.ts'
 import type { NodeId } from '../../../base/util/index.ts'
 
-/** Longer than the pause between two attempts to connect, and short, because the peer may return with a newer release. */
+/**
+ * How long a peer stays in the list: longer than the pause between two attempts to connect, but short, because the peer may
+ * return with a newer release.
+ */
 const rememberedMs = 5_000
 const peersMax = 256
 
 /**
- * The peers that have just shown a release before 0.3.0.
- *
- * Such a peer sends the same hello as a supported one. Only its first message gives it away, which has no send time, and by then
- * it reads nothing but pongs. So the listener closes that connection, and refuses the next hellos with a reason for its log.
+ * The peers that have just proved to run a release before 0.3.0.
+ * Such a peer sends the same hello as a supported one. It is recognized by its first message, which has no send time, and by then
+ * it reads nothing but pongs. So the listener closes that connection, and refuses the peer's next hellos with a reason that the
+ * peer logs.
  */
 export class OutdatedPeers {
   readonly #time: Time

@@ -51,9 +51,9 @@ export interface PeerChannelOptions {
   readonly queueBytesMax: number
   /** A channel on which nothing was sent for so long, except pings, is no longer needed. Default: it is always needed. */
   readonly unusedMsMax?: number | undefined
-  /** Whether pings may be rarer while the channel carries nothing else. Default: false. */
+  /** Whether the channel may _rest_: send pings less often while it carries nothing else. Default: false. */
   mayRest?(): boolean
-  /** The first message of a connection, and its pings. Default: a plain ping. */
+  /** Returns the message to send first on a connection, and as each ping. Default: a plain ping. */
   logPositions?(): PeerMessage | undefined
   /** Whether the peer may use this data directory. */
   admits(directoryId: bigint): boolean
@@ -72,7 +72,7 @@ export interface PeerChannelOptions {
 }
 
 const queueFramesMax = 65_536
-/** The memory of smaller frames costs the garbage collector little. */
+/** Only frames of at least this size are freed explicitly. Smaller ones cost the garbage collector little. */
 const freedBytesMin = 8 * 1024
 /** Control frames are joined into writes of about this size. */
 const joinedBytesMax = 8 * 1024
@@ -260,7 +260,7 @@ export class PeerChannel {
     }
     this.#isOpen = true
     this.#redialCount = 0
-    // The listener knows a supported release by the send time of this first message.
+    // This ping must come first: its send time shows the listener that this is a supported release.
     this.#queue(0, this.#pingMessage())
     this.#options.onOpen()
   }
@@ -269,7 +269,7 @@ export class PeerChannel {
     return this.#options.logPositions?.() ?? { kind: 'ping' }
   }
 
-  /** Sends when the groups whose turns are due now have had them. */
+  /** Sends after the groups that are due now have had their turns, so that their frames share a write. */
   #pumpSoon(): void {
     if (this.#isPumpDue) return
     this.#isPumpDue = true
@@ -372,12 +372,15 @@ function isPing({ kind }: PeerMessage): boolean {
   return kind === 'ping' || kind === 'logPositions'
 }
 
-/** It may have the write of a client, and can be refused. */
+/** Whether the message may carry the write of a client, so that the peer refuses it if it arrives late. */
 function isPerishable(message: PeerMessage): boolean {
   return message.kind === 'forwardInTerm' || (message.kind === 'rpcRequest' && message.isPerishable === true)
 }
 
-/** Group 0 is alone, and its reads wait for heartbeats. The others may be many, and mostly idle. */
+/**
+ * Whether the message may wait to share a write with others. Heartbeats may, because there can be many idle groups. Those of
+ * group 0 may not, because its reads wait for them.
+ */
 function mayWait(group: number, { kind }: PeerMessage): boolean {
   return group !== 0 && (kind === 'heartbeat' || kind === 'heartbeatResponse')
 }

@@ -54,13 +54,13 @@ export interface PeerListenerOptions {
    * with another error if this node cannot find out now.
    */
   identify(request: WhoAmI): Promise<YouAre | NotFounded | undefined>
-  /** `isHeldUp`: it has a send time, and a partition or a stall of this node has delayed it. */
+  /** `isHeldUp`: the message has a send time, and a partition or a stall of this node has delayed it. */
   onMessage(from: NodeId, group: number, message: PeerMessage, isHeldUp: boolean): void
 }
 
 const checksPerIdleTimeout = 10
 export const connectionsMax = 256
-/** Small, because the sender is still unknown. */
+/** The size limit of a hello. It is small, because the sender is still unknown. */
 export const helloBytesMax: number = 64 * 1024
 /** The first byte of a connection with TLS. */
 const tlsHandshakeType = 22

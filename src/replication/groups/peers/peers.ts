@@ -50,10 +50,10 @@ const rpcGroup = 0
 const messageBytesMax = 64 * 1024 * 1024
 const queueBytesMax = 64 * 1024 * 1024
 const helloTimeoutMs = 5_000
-/** Connections to members outside group 0 are opened when they are needed. */
+/** A connection to a member outside group 0 is opened when it is needed, and closed after this time without use. */
 const unusedMsMax = 60_000
 const forwardTimeoutMs = 10_000
-/** Less than the pause of `askWhoIAm` between two attempts. */
+/** A timeout with which `askWhoIAm` makes only one attempt: it is less than the pause between two. */
 const oneAttemptMs = 100
 /** Limit of the addresses that are kept from hellos. */
 const reportedAddressesMax = 64
@@ -115,7 +115,7 @@ export class Peers {
   readonly #options: PeersOptions
   readonly #channels = new Map<NodeId, PeerChannel>()
   readonly #knownDirectories = new KnownDirectories()
-  /** For causes that remain while peers try again and again. */
+  /** A logger that demotes repeated lines, for causes that remain while peers try again and again. */
   readonly #quietLogger: Logger
   /** Addresses from the hellos of peers and from `seekMembers`, newest last. */
   readonly #reportedAddresses = new Map<NodeId, readonly Address[]>()
@@ -124,10 +124,12 @@ export class Peers {
   #source: MemberSource | undefined
   #listener: PeerListener | undefined
   #isClosed = false
-  /** The members of the last `reach`. Before that, those that a data member knew when it joined. */
+  /** The members that were last passed to `reach`. Before that, those that a data member knew when it joined. */
   outside: OutsideMembers = { members: [], removed: [] }
   #outsideById = new Map<NodeId, OutsideMember>()
-  /** The peer URLs in the last hello of each outside member. They are news if it has moved while group 0 is down. */
+  /**
+   * The peer URLs in the last hello of each outside member. Only they have its new address if it has moved while group 0 is down.
+   */
   readonly #outsideUrls = new Map<NodeId, readonly string[]>()
   /** The channels that close when they are not used. */
   readonly #temporary = new WeakSet<PeerChannel>()
@@ -235,7 +237,7 @@ export class Peers {
     for (const address of joinAddresses) {
       const asked = urlOf(address)
       try {
-        // This asks who has that URL, which changes nothing there. Another cluster might grant a request to join.
+        // This only asks which member has that URL. A request to join would not be harmless: another cluster might grant it.
         const request = { peerUrls: [asked] }
         const response = await askWhoIAm({
           network,
@@ -246,7 +248,7 @@ export class Peers {
         })
         if (this.#isClosed) break
         const { members } = decodeMemberList(response.members)
-        // A cluster that was created again with the same flags has the same ids.
+        // A cluster that was created again with the same flags has the same ids, but other data directories.
         const isCreatedAgain = members.some(
           ({ id, directoryId }) => directoryId !== 0n && !this.#admitsOutside(id, directoryId),
         )
@@ -389,7 +391,7 @@ export class Peers {
       queueBytesMax,
       unusedMsMax,
       mayRest: () => this.#outsideMember(id)?.isStanding === true,
-      // This node may be the one that is cut off.
+      // This node may be the one that is cut off, so the resting channels must check their peers too.
       onSilent: () => {
         for (const channel of this.#channels.values()) channel.wake()
       },
@@ -519,7 +521,7 @@ export class Peers {
     this.#channels.get(from)?.dialNow()
     if (peerUrls.length === 0) return
     if (this.#outsideMember(from) !== undefined) {
-      // An address that cannot be parsed must end this connection, not a later attempt to dial.
+      // The URLs are parsed here, so that an invalid one ends this connection and not a later attempt to dial.
       this.#outsideUrls.set(from, peerUrls.map(normalizeUrl))
       // Responses need a connection in the other direction.
       if (!this.#channels.has(from)) this.#openOutside(from)
@@ -561,7 +563,8 @@ export class Peers {
     const { clusterId, isDataMember, isJoined } = this.#options.identity
     if (isDataMember === true)
       throw new QuorateError('handshake-refused', 'this is a data member, which does not know the others')
-    // The first founder has no leader until a second one has heard this.
+    // A founder that has never had a leader cannot read the members. It says so, because the asking node may be the second
+    // founder that it needs for a majority.
     if (source.term === 0 && !isJoined) return { plannedClusterId: clusterId }
     await source.readBarrier({ timeoutMs: this.#electionMs })
     const members = source.appliedMembers
@@ -603,7 +606,10 @@ function withOtherScheme(url: string): string {
   return url.replace(/^https?/, (scheme) => (scheme === 'http' ? 'https' : 'http'))
 }
 
-/** The client of such a write may have given up meanwhile. Only its own node can tell, which then sends the write again. */
+/**
+ * Returns the refusal for a write that was delayed on its way, or undefined for other messages. Its client may have given up
+ * meanwhile. Only the sending node can tell, and it sends the write again if not.
+ */
 function refusalOfHeldUp(message: PeerMessage): PeerMessage | undefined {
   const code = 'no-leader'
   if (message.kind === 'forwardInTerm')

@@ -1,6 +1,9 @@
 import { delayMsMin, stallMsMin } from '../../../base/outages/index.ts'
 
-/** With each send time, the usual delay may grow by so much. That follows a slower route, and the drift of two clocks. */
+/**
+ * The most that the usual delay may grow with each timed message. That lets it follow a slower route, and the drift of two
+ * clocks.
+ */
 const growthMsMax = 100
 
 /**
@@ -14,7 +17,7 @@ const growthMsMax = 100
  * last one, and told the client so.
  */
 export class TransitWatch {
-  /** This node's clock at an arrival, minus the peer's at the sending. */
+  /** The usual value of this node's clock at a message's arrival minus the peer's clock when it was sent. */
   #usualOffsetMs = Number.POSITIVE_INFINITY
   #heardMs = Number.NEGATIVE_INFINITY
   #silenceEndMs = Number.NEGATIVE_INFINITY
@@ -28,11 +31,11 @@ export class TransitWatch {
     this.#heardMs = nowMs
   }
 
-  /** For a message that those bytes have completed. `sentMs` is on the peer's monotonic clock. */
+  /** Whether a message that the last bytes have completed was held up. `sentMs` is on the peer's monotonic clock. */
   wasHeldUp(sentMs: number): boolean {
     const backlogEndMs = this.#silenceEndMs - this.#usualOffsetMs
     if (backlogEndMs - sentMs >= delayMsMin) this.#heldUpUntilMs = Math.max(this.#heldUpUntilMs, backlogEndMs)
-    // A backlog arrives at once, so it teaches nothing.
+    // The growth is limited to the time that has passed, so a backlog, which arrives all at once, does not raise the usual delay.
     const growthMs = Math.min(this.#heardMs - this.#judgedMs, growthMsMax)
     this.#usualOffsetMs = Math.min(this.#usualOffsetMs + growthMs, this.#heardMs - sentMs)
     this.#judgedMs = this.#heardMs

@@ -51,9 +51,9 @@ const advice = 'Start the other nodes of these groups. If none of them has the e
 /**
  * Follows the repair of a node's log, and lists its files for the scrub.
  *
- * It also keeps the log repairable. Unreadable bytes may have held entries of any group that has no later record, and for a local
- * group that doubt refuses the start. So the ends of the local groups are noted in the log every few seconds while it grows. At a
- * stop, those of all groups are noted, which tells a damaged replica exactly whom it may vote for.
+ * It also keeps the log repairable. Unreadable bytes may have held entries of any group that has no later record, and if that is
+ * a local group, the node cannot start. So the ends of the local groups are noted in the log every few seconds while it grows. At
+ * a stop, those of all groups are noted, which tells a damaged replica exactly whom it may vote for.
  */
 export class DamageWatch implements NodeDamage {
   readonly #options: DamageWatchOptions
@@ -109,7 +109,7 @@ export class DamageWatch implements NodeDamage {
     this.#isStopped = true
     this.#timer?.cancel()
     await this.#ticking
-    // Without the note, damage only costs more.
+    // An error is ignored: without the note, later damage only takes longer to repair.
     if (isOrderly && hasPeers()) await log.noteEnds(() => true).catch(() => undefined)
   }
 
@@ -129,7 +129,7 @@ export class DamageWatch implements NodeDamage {
     return [...snapshots, ...(replica.files?.parts?.() ?? [])]
   }
 
-  /** No start can do without this file, but a running node knows its content. */
+  /** Returns the identity file as a part for the scrub. No start can do without it, but a running node can write it again. */
   #identityPart(): StoredPart {
     const { disk, dataDirectory, logger, saveIdentity } = this.#options
     const path = `${dataDirectory}/identity`
@@ -148,7 +148,10 @@ export class DamageWatch implements NodeDamage {
     }
   }
 
-  /** A damaged snapshot leaves the list. If it was the newest one, its group then writes another. */
+  /**
+   * Returns a snapshot as a part for the scrub. A damaged one leaves the list. If it was the newest, its group then writes
+   * another.
+   */
   #snapshotPart({ group, snapshots }: WatchedReplica, file: SnapshotFile): StoredPart {
     const { logger, isRunning } = this.#options
     let isDamaged = false
@@ -201,7 +204,7 @@ export class DamageWatch implements NodeDamage {
     await Promise.all(whole.map((group) => log.endLoss(group)))
     for (const group of whole) this.#incomplete.delete(group)
     if (whole.length > 0) logger.log('info', 'log-repaired', { groups: whole.join() })
-    // A dropped replica keeps its lost end for the day it returns, and needs no repair until then.
+    // A dropped replica keeps its lost end in case it returns to this node, and needs no repair until then.
     for (const { group, tombstone, end } of log.recovered) {
       if (tombstone !== undefined && end.index === 0 && this.#running(group) === undefined)
         this.#incomplete.delete(group)

@@ -4,8 +4,9 @@ import type { StoreSize } from '../../tables/index.ts'
 const mebibyte = 1024 * 1024
 
 /**
- * A defragmentation copies the used pages, so the free ones must be worth that. They must also have been free for a while,
- * because a store that is compacted regularly fills them again. On a tight disk, a copy for a small gain could begin a shortage.
+ * How much free space makes a defragmentation due, by the condition of the disk. It copies the used pages, so the free ones must
+ * be worth that. They must also have been free for a while, because a store that is compacted regularly fills them again. On a
+ * tight disk, a copy for a small gain could cause a shortage.
  */
 const thresholds = {
   ample: { freeShareOfUsed: 1, freeBytes: 64 * mebibyte, waitMs: 300_000 },
@@ -13,7 +14,7 @@ const thresholds = {
   short: { freeShareOfUsed: 0.25, freeBytes: 4 * mebibyte, waitMs: 5_000 },
 } as const
 
-/** Producers are refused for lack of space, or at least throttled. */
+/** The condition of the disk. `isShort`: producers are refused for lack of space. `isTight`: they are at least throttled. */
 export interface DiskNeed {
   readonly isShort: boolean
   readonly isTight: boolean

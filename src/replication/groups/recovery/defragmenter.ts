@@ -5,7 +5,7 @@ import type { DefragmentingBackend } from './defragmenting-backend.ts'
 
 type Store = Pick<DefragmentingBackend, 'defragment' | 'sizeBytes'>
 
-/** A cause that lasts is logged at this interval. */
+/** Failures are logged at most once in this time. */
 const warningMs = 60_000
 
 /** Defragments the store on request and by its schedule, and logs why that fails. */
@@ -26,7 +26,7 @@ export class Defragmenter {
     this.#logger = logger
   }
 
-  /** Errors: those of `DefragmentingBackend.defragment`. */
+  /** Defragments now. Errors: those of `DefragmentingBackend.defragment`. */
   async run(): Promise<void> {
     this.#runCount++
     try {
@@ -39,7 +39,7 @@ export class Defragmenter {
     }
   }
 
-  /** Called every few seconds. */
+  /** Starts a defragmentation if one is due. Called every few seconds. */
   poll(disk: DiskNeed): void {
     if (this.#runCount > 0) return
     const isDue = this.#schedule.isDue(this.#store.sizeBytes(), disk, this.#time.monotonicMs())

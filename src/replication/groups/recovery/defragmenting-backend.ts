@@ -47,14 +47,17 @@ const sliceLimits: SliceLimits = { rowsMax: 1_000, bytesMax: 1024 * 1024 }
 const ignore = (): void => undefined
 
 export class DefragmentingBackend implements StoreBackend {
-  /** Called if the store takes no more commits, because its directory may have another name. */
+  /**
+   * Called when the exchange of the stores has failed halfway. The store then takes no more commits, because its directory may
+   * have another name.
+   */
   onFailure: (error: QuorateError) => void = ignore
   readonly #options: DefragmentingOptions
   #rows: StoreBackend
   #copy: Copy | undefined
   /** Resolves when all turns that were requested have ended. */
   #turns: Promise<void> = Promise.resolve()
-  /** The same for defragmentations. */
+  /** Resolves when all defragmentations that were requested have ended. */
   #runs: Promise<void> = Promise.resolve()
   /** The defragmentation that has not begun yet. */
   #nextRun: Promise<void> | undefined
@@ -212,7 +215,10 @@ export class DefragmentingBackend implements StoreBackend {
     }
   }
 
-  /** The old store stays open under its new name, and serves the reads until the end. */
+  /**
+   * Puts the copy in the place of the store. The old store stays open under its new name, and serves the reads until the copy is
+   * open.
+   */
   async #exchange(copy: Copy): Promise<void> {
     const { dataDirectory, openBackend } = this.#options
     const { store } = storePaths(dataDirectory)
@@ -232,7 +238,10 @@ export class DefragmentingBackend implements StoreBackend {
     }
   }
 
-  /** Windows refuses to rename a directory with open files, for example. */
+  /**
+   * Whether the first rename has failed, so that the store is untouched. Windows refuses to rename a directory with open files,
+   * for example.
+   */
   async #hasKeptItsName(): Promise<boolean> {
     const { disk, dataDirectory } = this.#options
     return await disk.exists(storePaths(dataDirectory).former).then(
@@ -246,7 +255,7 @@ export class DefragmentingBackend implements StoreBackend {
     if (copy.failure !== undefined) throw copy.failure.cause
   }
 
-  /** What it cannot remove goes with the next defragmentation or start. */
+  /** Closes and removes the copy. What cannot be removed is left to the next defragmentation or start. */
   async #discardCopy(): Promise<void> {
     const { disk, dataDirectory } = this.#options
     const rows = this.#copy?.rows

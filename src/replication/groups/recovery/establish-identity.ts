@@ -52,7 +52,10 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
   return identity
 }
 
-/** After a lost response, the next start asks with the same id. With another one, the first would hold its peer URL. */
+/**
+ * Joins as a data member with an id that a mark keeps across restarts. After a lost response, the next start must ask with the
+ * same id: the cluster would refuse a new one, because the first holds the peer URL.
+ */
 async function joinWithLastingId<Result>(
   options: NodeOptions<Result>,
   addresses: readonly Address[],
@@ -66,7 +69,7 @@ async function joinWithLastingId<Result>(
   const mark = `joining-${formatId(id)}` as const
   await setMark(disk, dataDirectory, mark)
   const identity = await joinAsDataMember(options, addresses, id).catch(async (error: unknown) => {
-    // An operator may have removed that id meanwhile.
+    // The next start takes a new id, because an operator may have removed this one meanwhile.
     if (isQuorateError(error, 'handshake-refused')) await clearMark(disk, dataDirectory, mark)
     throw error
   })
@@ -134,7 +137,10 @@ async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identi
   return joinedIdentity(response, entropy)
 }
 
-/** A refusal leaves the directory empty, so that the same start succeeds when the member has been added again. */
+/**
+ * Joins the cluster if it exists, and founds it otherwise. A refusal leaves the directory empty, so that the same start succeeds
+ * when the member has been added again.
+ */
 async function joinOrFound<Result>(options: NodeOptions<Result>): Promise<Identity> {
   const isInitial = options.initialCluster.some(({ name }) => name === options.name)
   const planned = isInitial ? newIdentity(options) : undefined
@@ -176,7 +182,7 @@ async function joinAsDataMember<Result>(
     },
   }
   const response = await askWhoIAm({ network, time, addresses, request, timeoutMs: joinTimeoutMs })
-  // The first release has no data members, and looks for a member with these URLs.
+  // A member of the first release knows no data members. It takes the request as a lookup of these URLs, and returns another id.
   if (response.nodeId !== id) throw new QuorateError('handshake-refused', outdatedPeerText(response.nodeId))
   const self = { ...newMember(peerUrls), id, directoryId: id }
   const members = encodeMemberList(withMember(decodeMemberList(response.members), self))

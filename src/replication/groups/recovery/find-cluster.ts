@@ -25,7 +25,7 @@ type FindOptions = Pick<
 /** What one member says, or the reason to wait for it. */
 type Verdict = YouAre | 'agrees' | { readonly obstacle: string }
 
-/** The machines of a new cluster can come minutes apart. */
+/** How long to wait for the other members. The machines of a new cluster can start minutes apart. */
 const waitMsMax = 600_000
 const retryMs = 200
 const logEveryMs = 10_000

@@ -20,18 +20,21 @@ export interface LoneStartOptions
   hasFailed(): boolean
 }
 
-/** A peer dials, and this node dials back. */
+/** The time for a peer to dial this node, and for this node to dial back. */
 const handshakesMs = 500
 const newClusterCause =
   'this directory had a member of a larger cluster, whose other members do not respond. If that cluster still exists, stop ' +
   'this node: its writes never reach that cluster'
 
-/** Call it after the node listens for peers, and before group 0 starts. */
+/**
+ * Waits for former members if there is a reason to doubt. Call it after the node listens for peers, and before group 0 starts.
+ */
 export async function listenForFormerMembers(options: LoneStartOptions): Promise<void> {
   const { disk, time, logger, dataDirectory, isNew, isReachableFromOtherHosts, forceNewCluster } = options
-  // Without the mark, a supervisor's restarts would each serve until the next refusal.
+  // The mark remembers a refusal. Without it, each restart by a supervisor would serve clients until the next refusal.
   const wasRefused = await hasMark(disk, dataDirectory, 'refused-alone')
-  // Most new nodes on loopback are those of tests, which cannot wait.
+  // A new node on loopback waits only if `noteGrowth` has left its file, because most such nodes belong to tests, which cannot
+  // wait.
   const hadGrown =
     isNew && isReachableFromOtherHosts === false && (await disk.exists(notePathOf(dataDirectory)))
   const isDoubtful = wasRefused || (isNew && isReachableFromOtherHosts === true) || hadGrown
@@ -43,14 +46,14 @@ export async function listenForFormerMembers(options: LoneStartOptions): Promise
   if (options.hasFailed()) return
   if (wasRefused) await clearMark(disk, dataDirectory, 'refused-alone')
   if (!hadGrown) return
-  // It is no error: an operator who has deleted all members, and begins again, leaves the same traces.
+  // This is only a warning: an operator who has deleted all members, and begins again, leaves the same traces.
   logger.log('warn', 'founder-starts-new-cluster', { cause: newClusterCause })
   await disk.remove(notePathOf(dataDirectory)).catch(ignoreDiskError)
 }
 
 /**
- * For a member on loopback that has created its cluster alone, when that has grown. It leaves an empty file beside its data
- * directory, so that a start after the loss of that directory listens too.
+ * Records that the cluster which this member on loopback has founded alone has grown. The record is an empty file beside the data
+ * directory, so that a start after the loss of that directory still listens for former members.
  */
 export async function noteGrowth(
   options: Pick<LoneStartOptions, 'disk' | 'dataDirectory' | 'isReachableFromOtherHosts'>,
@@ -67,7 +70,10 @@ function notePathOf(dataDirectory: string): string {
   return `${dataDirectory.replace(/\/+$/, '')}.grown`
 }
 
-/** The note may exist already, and the member needs no permission outside its data directory. */
+/**
+ * Ignores errors with the file of `noteGrowth`: it may exist already, or the member may have no permission outside its data
+ * directory.
+ */
 function ignoreDiskError(error: unknown): void {
   if (!isQuorateError(error)) throw error
 }

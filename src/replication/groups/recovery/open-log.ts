@@ -32,8 +32,9 @@ export async function openNodeLog(
 }
 
 /**
- * A damaged last batch looks like a torn tail. But if the store has applied one of its entries, it was durable, and every group
- * in it has lost entries. Unless one of them is local, their leaders send them again; otherwise recovery refuses the start.
+ * Marks the groups of a damaged last batch as having lost entries, if the store has applied one of its entries. Such a batch
+ * looks like a torn tail, but it was durable. The leaders send the entries again. If one of the groups is local, nothing is
+ * marked, and recovery refuses the start.
  */
 export async function noteLostTail(
   {
@@ -46,7 +47,7 @@ export async function noteLostTail(
   const cut = log.recovered.filter(({ end, endBeforeCut = 0 }) => endBeforeCut > end.index)
   const { end, endBeforeCut = 0 } = cut.find(({ group }) => group === 0) ?? {}
   if (end === undefined || appliedIndex <= end.index || appliedIndex > endBeforeCut) return
-  // The store is ahead during the install of a snapshot, too.
+  // The store is also ahead of the log during the install of a snapshot, which is no loss.
   if (snapshots.list().some(({ mark }) => mark.end.index === appliedIndex)) return
   if (cut.some(({ group }) => group >= localGroupFirst)) return
   const groups = cut.map(({ group }) => group)

@@ -36,8 +36,8 @@ export interface StoreFacts {
 /**
  * Opens the store and loads its state. A damaged store is deleted, because snapshots and log contain the same data.
  *
- * So is one of an unknown format: its version bytes have no checksum, and may be damaged. Those of the log and the snapshots
- * have one, and still refuse the data of a newer build.
+ * A store of an unknown format is deleted too: its version bytes have no checksum, and may be damaged. The log and the snapshots
+ * have a checksum for theirs, and still refuse the data of a newer build.
  *
  * Error `disk-full`: the migration of the store does not fit.
  */
@@ -71,7 +71,8 @@ async function open<Result>(
     const migrated = await options.migrateStore?.(options, rows, copy)
     if (migrated !== undefined) {
       discarded = migrated.applied
-      // The older release may have copied damage into its snapshots. But a crash can damage the stores of all members at once.
+      // If the migration finds damage, the older release may have copied it into its snapshots, so the state should come from a
+      // peer. Not after a crash, which can damage the stores of all members at once.
       areSnapshotsSuspect = wasClosedCleanly || wasCopying
       if (migrated.damage !== undefined) throw migrated.damage
       const old = rows
@@ -84,7 +85,7 @@ async function open<Result>(
     }
     const backend = new CheckedBackend(rows)
     const machine = createMachine(options, backend)
-    // The caller empties the store.
+    // Such a state is not loaded, because the caller empties the store.
     if (machine === undefined || isStateLost)
       return { backend, rows, machine, discarded: undefined, isStateLost }
     discarded = { appliedIndex: machine.appliedIndex, appliedTerm: machine.appliedTerm }

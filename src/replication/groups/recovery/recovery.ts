@@ -22,7 +22,8 @@ export interface RecoveryOptions<Machine extends StateMachine<unknown>> {
    */
   readonly isStateLost: boolean
   /**
-   * Called if the state cannot be rebuilt. If this resolves, the start goes on as with a lost state. Default: it is refused.
+   * Called if the state cannot be rebuilt. If this resolves, the start goes on as with a lost state. Default: the start is
+   * refused.
    */
   readonly stateDamaged?: (cause: QuorateError) => Promise<void>
   /** The last applied entry of a damaged store that was deleted. The log must still contain it. */
@@ -278,13 +279,13 @@ function startConfigurations(
   if (atBase !== undefined) return [atBase]
   if (onDisk.base.index === 0) return [{ index: 0, configuration: bootstrap }]
   // The snapshot at the base is damaged. A newer one has a committed configuration, so no earlier one can come back. If the log
-  // leads up to it, the first one there stands in, so that the configurations stay in their order.
+  // leads up to it, the first configuration in the log is used for the base, so that the configurations stay in their order.
   const oldest = known.at(-1)
   if (oldest !== undefined) {
     const { configuration } = onDisk.configurations.find(({ index }) => index <= oldest.index) ?? oldest
     return [{ index: onDisk.base.index, configuration }]
   }
-  // It comes with the state. Group 0 needs it before, because it has the addresses of the members.
+  // The configuration will come with the new state. Only group 0 needs it earlier, for the addresses of the members.
   if (isStateLost && group !== 0) return [{ index: 0, configuration: { ...bootstrap, voters: [] } }]
   throw new QuorateError(
     'data-damaged',

@@ -17,11 +17,11 @@ export interface RestoreOptions {
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
   readonly segmentBytesMax: number
-  /** Identifies the content. Members with another one belong to another cluster. */
+  /** Identifies the restored content. Members that were restored from other content belong to another cluster. */
   readonly contentId: string
-  /** Depends on the content. */
+  /** The first value of the log's chain, which the caller derives from the content. */
   readonly chain: number
-  /** The entry of the log after which `chunks` is the state. */
+  /** The index and term of the last log entry that the state in `chunks` contains. */
   readonly appliedIndex: number
   readonly appliedTerm: number
   /** A snapshot of the state of group 0. The voters are those of the new cluster. */
@@ -32,7 +32,7 @@ export interface RestoreOptions {
 
 interface RestoredGroup {
   readonly group: number
-  /** The last entry of its log that `chunks` has. */
+  /** The index and term of the last log entry that the state in `chunks` contains. */
   readonly index: number
   readonly term: number
   readonly chunks: Iterable<Uint8Array>
@@ -68,7 +68,7 @@ export async function restoreDirectory(
   })
   const { voters } = configuration
   const groupZero = { group: 0, index: appliedIndex, term: appliedTerm, chunks: options.chunks(voters) }
-  // The log is first: a build that does not know the mark refuses a log of another cluster.
+  // The log is created first: a build that does not know the mark `restoring` still refuses a log of another cluster.
   const log = await openWriteAheadLog({
     disk,
     time,
@@ -103,7 +103,10 @@ export async function restoreDirectory(
   return { clusterId, nodeId }
 }
 
-/** No member starts from the directory until `restoreDirectory` has ended. The caller holds its lock. Error: `flag-invalid`. */
+/**
+ * Marks the directory, so that no member starts from it until `restoreDirectory` has ended. The caller holds its lock. Error:
+ * `flag-invalid`.
+ */
 export async function beginRestore(disk: Disk, dataDirectory: string): Promise<void> {
   await disk.makeDirectory(dataDirectory)
   await requireEmpty(disk, dataDirectory)

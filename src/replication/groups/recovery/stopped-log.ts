@@ -20,7 +20,7 @@ export async function isMemberDirectory(disk: Disk, dataDirectory: string): Prom
   return (await readIdentity(disk, dataDirectory)) !== undefined
 }
 
-/** Writes nothing. The caller holds the lock of the directory. Errors: the data codes. */
+/** Opens the log of a stopped member for reading. The caller holds the lock of the directory. Errors: the data codes. */
 export async function openMemberLog(
   environment: { readonly disk: Disk; readonly time: Time; readonly logger: Logger },
   dataDirectory: string,

@@ -50,7 +50,7 @@ export function rowsAfter(
   let bytes = 0
   let last = after ?? emptyBytes
   for (const pair of reader.range(table, after === undefined ? {} : { first: keyAfter(after) })) {
-    // After such a key, the range could repeat rows forever.
+    // A key that is out of order or too long is damaged. Continuing after it could repeat rows forever.
     if (compareBytes(last, pair.key) >= 0 || pair.key.length > keySizeMax)
       throw new QuorateError('data-damaged', `the table ${table} has a damaged key`)
     last = pair.key

@@ -19,7 +19,7 @@ export interface StorePartOptions {
  */
 export function watchStore({ logger, dataDirectory, backend, machine, group }: StorePartOptions): StoredPart {
   const path = `${dataDirectory}/store`
-  // Its code is that of all reads during a repair, so clients try another member.
+  // All reads during a repair fail with this code, which makes clients try another member.
   const refusal = new QuorateError('leader-changed', 'the store of this member is damaged')
   const giveUp = (cause: string): QuorateError => {
     logger.log('error', 'store-differs', { path, cause })

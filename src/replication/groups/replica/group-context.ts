@@ -43,7 +43,9 @@ export interface GroupBasics {
     | 'sickNodes'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel'>
-  /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
+  /**
+   * Set for group 0, which uses the node's endpoint, because its RPCs and those of the node have the same group number in frames.
+   */
   readonly sharedRpc?: RpcEndpoint | undefined
   /** The command version that all members of the cluster understand, as of the last applied entry of group 0. */
   clusterVersion(): number
@@ -79,7 +81,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly canServe?: ((id: NodeId) => boolean) | undefined
   /** Undefined in group 0, which never splits. */
   readonly seeds?: Seeds
-  /** This node has just seeded the group, as the leader of its parent. */
+  /** Set if this node has just seeded the group as the leader of its parent. It then campaigns at once. */
   readonly isFavoured?: boolean
   readonly childrenChanged?: (() => void) | undefined
   /** In group 0: the other groups of this node. */
@@ -113,9 +115,9 @@ export interface GroupContext<Result> extends GroupDependencies<Result> {
 }
 
 /**
- * Groups beside group 0 have half the ticks, fewer heartbeats and less memory for their log, because there may be many of them.
- * Their election timeout is the same. A leader that dies is noticed by its connections all the same, and a read sends a heartbeat
- * at once.
+ * Returns the limits of a group. Groups beside group 0 have half the ticks, fewer heartbeats and less memory for their log,
+ * because there may be many of them. Their election timeout is the same. The rarer heartbeats delay little: closed connections
+ * reveal a dead leader, and a read sends a heartbeat at once.
  */
 export function limitsOf(group: number, limits: GroupLimits): GroupLimits {
   const { tickMs, electionTicks } = limits
@@ -149,7 +151,8 @@ export function newRaft<Result>({
     },
   }
   const raft = createRaft(options, restore)
-  // The parts of a group keep `restore` for good. Only Raft may keep the entries, because it releases them.
+  // The parts of a group hold on to `restore`, so its entries are dropped here. Only Raft may keep them, because it releases
+  // them.
   restore.recent.length = 0
   return raft
 }

@@ -168,7 +168,7 @@ export class GroupState<Result> {
   }
 
   async install(operation: InstallOperation): Promise<void> {
-    // An install discards the log and the changes of the files, which a child without a snapshot needs.
+    // Wait for the snapshots of children: an install discards the log and the changes of the files, which they still need.
     while (this.#seeding?.writing !== undefined && this.condition.phase === 'serving')
       await this.#seeding.writing
     await this.#install.install(operation)
@@ -194,7 +194,7 @@ export class GroupState<Result> {
     this.applier.stop()
     this.#seeding?.stop()
     this.flusher.rejectWaiting()
-    // A mark that a full disk refuses is no longer retried, so an installation that waits for it ends, too.
+    // Stop the condition first. It then gives up a mark that a full disk refuses, so an install that waits for the mark ends too.
     const isMarked = this.condition.stop()
     await Promise.all([this.#options.storage.settle(), this.writer.settle(), this.#transfer.stop(), isMarked])
     await this.#seeding?.writing
@@ -204,7 +204,7 @@ export class GroupState<Result> {
   /** Fetches the files that a received snapshot refers to. */
   async #complete(...task: Parameters<GroupFiles<unknown>['complete']>): Promise<void> {
     const { files, storage } = this.#options
-    // An install cuts all files to the lengths that its snapshot names.
+    // Nothing is fetched during an install, which cuts all files to the lengths that its own snapshot names.
     if (storage.hasInstall)
       throw new QuorateError('change-in-progress', 'another snapshot is being installed')
     await files?.complete(...task)

@@ -37,7 +37,7 @@ export function groupQueues(
   }
 }
 
-/** `queues` are those that refuse what exceeds their bound. */
+/** Returns the status of a group. `queues` are the queues that refuse what exceeds their bound. */
 export function groupStatus<Result>(
   context: GroupContext<Result>,
   state: GroupState<Result>,

@@ -72,7 +72,7 @@ export class GroupTurn<Result> {
       const item = inbox.shift()
       if (item !== undefined) this.#handle(item.from, item.message)
     }
-    // After the inbox: a message that was sent before the connection ended does not show that the peer is alive.
+    // Lost peers come after the inbox: a message that was sent before the connection ended does not show that the peer is alive.
     for (const { id, isDown } of lostPeers.splice(0)) {
       if (isDown) this.#raft.peerDown(id)
       else this.#raft.peerDisconnected(id)
@@ -90,7 +90,7 @@ export class GroupTurn<Result> {
     if (this.#context.condition.phase !== 'serving') return
     if (state.applier.hasWork) this.#context.schedule()
     if (readers.size > 0) readers.applied(this.#context.machine.appliedIndex)
-    // At the end, because a snapshot that is about to replace the state is in the storage queue by now.
+    // This comes last, so that a snapshot which is about to replace the state is in the storage queue by now.
     if (state.comparison.hasNewDigest && state.discardIfWrong()) this.#stateLost()
     else state.flusher.poll()
   }
@@ -190,7 +190,7 @@ export class GroupTurn<Result> {
     try {
       if (this.#context.machine.maintain()) this.#context.schedule()
     } catch (error) {
-      // The end of the turn discards a damaged state.
+      // Damage is no failure here: the end of the turn discards the damaged state.
       if (!this.#parts.state.comparison.isDamaged) throw error
     }
   }

@@ -107,7 +107,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       applied: this.#state.members,
       waiters: this.#appliedWaiters,
       appliedIndex: () => this.#state.appliedEnd.index,
-      // A retry could apply the change twice.
+      // The request is sent once, because a retry could apply the change twice.
       askLeader: (request, options) =>
         callLeader(rpc, raft, 'node', request, { ...options, isSentOnce: true, isPerishable: true }),
       readBarrier: (options) => this.readBarrier(options),
@@ -260,7 +260,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   holdsEntry(index: number): boolean {
-    // Until the term is durable, messages to other members wait with their entries.
+    // Until the term is durable, raft holds back its messages to other members, and these may contain the entry.
     return this.#raft.durableState.term < this.#raft.term || this.#raft.endAt(index) !== undefined
   }
 
@@ -300,7 +300,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   async storeApplied(): Promise<void> {
-    // It fails only when the group has stopped.
+    // `reach` fails only when the group has stopped, and then this method resolves too.
     await this.#state.flusher.reach(this.#context.machine.appliedIndex).catch(() => undefined)
   }
 
@@ -423,7 +423,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   // ---- what changes the whole group -----------------------------------------------------------------------------
 
-  /** Log and store notice a full disk separately. While either does, the next ticks transfer the leadership. */
+  /**
+   * Reports to the host whether the log or the store finds the disk full. While it is, the next ticks transfer the leadership.
+   */
   #reportDisk(): void {
     const { host, group } = this.#context
     host.disk.reportFull(group, this.#storage.isDiskFull || this.#state.flusher.isDiskFull)

@@ -22,7 +22,7 @@ export interface LeaderTaskOptions {
  *    earlier leader.
  *
  * A stall of this process postpones them by its length, because renewals may wait in its sockets. Another node may lead by then.
- * That is harmless: their commands go only into this node's own log, where a replaced leader commits nothing.
+ * That is harmless: the commands of the tasks go only into this node's own log, where a replaced leader commits nothing.
  */
 export class LeaderTaskRunner {
   readonly #options: LeaderTaskOptions

@@ -29,8 +29,8 @@ const leavingTimeouts = 2
  * Moves the leadership to another node: on request, before this node stops, and to the preferred leader of a group, so that the
  * leaders of many groups are spread over the nodes.
  *
- * A sick node would refuse or delay writes that the others could take. So it gives the leadership to one that is less sick, and
- * does not get it back before it is well. While all are alike, nothing moves.
+ * A degraded node would refuse or delay writes that the others could take. So it gives the leadership to one that is less
+ * degraded, and does not get it back before it is healthy. While all are equally degraded, nothing moves.
  */
 export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions
@@ -78,8 +78,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Moves the leadership to one of `staying` if this node is sicker. Called with every tick on the settled leader, also while the
-   * voters change: the sickness may be what keeps that from ending.
+   * Moves the leadership to one of `staying` if that is less degraded than this node. Called with every tick on the settled
+   * leader, also while the voters change: the degraded leader may be what keeps that change from ending.
    */
   tickSick(staying: readonly NodeId[], preferred: NodeId | undefined): void {
     const { raft, limits, sickNodes } = this.#options
@@ -119,12 +119,15 @@ export class LeadershipTransfer {
   tickLeaving(preferred: NodeId | undefined): boolean {
     const { raft, limits } = this.#options
     if (preferred === undefined || ++this.#leavingTicks > leavingTimeouts * limits.electionTicks) return false
-    // This node is the preferred leader until the groups are spread anew.
+    // `preferred` may still be this node, until the leaders are spread anew.
     if (preferred !== raft.id && this.#isReady(preferred)) raft.transferLeadership(preferred)
     return true
   }
 
-  /** The number of the group chooses among equals, so that they share the groups of this node. */
+  /**
+   * Returns the least degraded of the ready voters in `staying` that are healthier than this node. Among equals it takes
+   * `preferred`, or else chooses by the number of the group, so that they share the groups of this node.
+   */
   #healthiest(staying: readonly NodeId[], preferred: NodeId | undefined): NodeId | undefined {
     const { raft, group, sickNodes, canServe } = this.#options
     const { ownSeverity, severityOf } = sickNodes()
@@ -137,7 +140,10 @@ export class LeadershipTransfer {
     return fit.find((id) => id === preferred) ?? fit[group % fit.length]
   }
 
-  /** Under load, a few entries are always in flight. They reach the node before it is asked to take over. */
+  /**
+   * Whether the node responds and has all committed entries. Under load, a few later ones are always in flight. They reach the
+   * node before it is asked to take over.
+   */
   #isReady(id: NodeId): boolean {
     const { raft } = this.#options
     const progress = raft.progress().get(id)

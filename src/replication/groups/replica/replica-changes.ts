@@ -33,7 +33,7 @@ export interface ReplicaChangesOptions extends Omit<GroupContext<unknown>, 'grou
   readonly rpc: RpcEndpoint
 }
 
-/** `u8 128 | u64 node`, answered with `u8 has a vote`. */
+/** The request whether a member has a vote: `u8 128 | u64 node`, answered with `u8 has a vote`. */
 const voteQuestion = 128
 
 /** Whether `respond` serves the request. Otherwise it asks for a change of the members. */
@@ -61,7 +61,7 @@ export class ReplicaChanges implements GroupVotes {
     if (this.#options.group.isSettledLeader) this.#lead()
   }
 
-  /** Makes one change towards the wanted replicas, then moves the leadership. */
+  /** On the leader: makes one change towards the wanted replicas, then moves the leadership. */
   #lead(): void {
     const { raft, limits, participants, placement, leadership, preferredLeader } = this.#options
     if (this.#term !== raft.term) {
@@ -97,8 +97,9 @@ export class ReplicaChanges implements GroupVotes {
   }
 
   /**
-   * A replica has caught up if it responds, knows the current configuration, and is at most an election timeout behind. The
-   * configuration has the epoch, which keeps a replica with a stale catalog from dropping what it has acknowledged.
+   * Returns the test whether a replica has caught up: it responds, knows the current configuration, and is at most an election
+   * timeout behind. The configuration is needed for its epoch, which keeps a replica with a stale catalog from dropping what it
+   * has acknowledged.
    */
   #caughtUp(): (id: NodeId) => boolean {
     const { raft, nodeId, changes } = this.#options
@@ -119,7 +120,10 @@ export class ReplicaChanges implements GroupVotes {
     if (this.#mayGiveVotes(change)) raft.proposeConfiguration(change)
   }
 
-  /** An earlier leader may have told group 0 that a member has no vote here. One that missed the removal would give it one. */
+  /**
+   * Whether this leader may propose the change. Before it adds a voter, it reads the members of group 0 once: an earlier leader
+   * may have told group 0 that a member has no vote here, and a leader that has missed that removal would give the vote back.
+   */
   #mayGiveVotes({ voters }: ConfigurationChange): boolean {
     const { raft, readMembers, failed } = this.#options
     if (this.#members === 'fresh' || voters.every((id) => raft.configuration.voters.includes(id))) return true
@@ -160,7 +164,7 @@ export class ReplicaChanges implements GroupVotes {
     return (await callLeader(rpc, raft, 'node', writer.copy(), options))[0] !== 0
   }
 
-  /** Responds to `askForVote`, and to the question of `Stranded`. */
+  /** Responds to the requests of `askForVote` and of `Stranded`. */
   async respond(request: Uint8Array): Promise<Uint8Array> {
     const { readMembers, group } = this.#options
     if (request[0] === logEndQuestion) return this.#stranded.respond()

@@ -21,13 +21,19 @@ interface LogEnds {
   readonly id: NodeId
   readonly hasLeader: boolean
   readonly end: LostEnd
-  /** Of a log that the replica had before a drop, or before damage. */
+  /** The end of the log that the replica had before a drop, or before damage. */
   readonly former: LostEnd
 }
 
-/** `u8 129`, answered with `u8 has a leader | end | former end`, each `u53 term | u53 index`. */
+/**
+ * The request for the end of a replica's log: `u8 129`, answered with `u8 has a leader | end | former end`, each end as `u53 term
+ * | u53 index`.
+ */
 export const logEndQuestion = 129
-/** A node without a replica does not answer, and neither does one that is still connecting. So it is asked this often. */
+/**
+ * How often the optional nodes are asked before the replica acts without them. A node without a replica does not answer, but
+ * neither does one that is still connecting.
+ */
 const optionalRounds = 4
 
 /**

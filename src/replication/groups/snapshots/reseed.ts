@@ -20,7 +20,7 @@ interface ReseedOptions {
   isStateLost(group: number): Promise<boolean>
 }
 
-/** So much is applied in one turn. */
+/** The most bytes of entries that are applied in one turn. */
 const readBytesMax = 64 * 1024
 
 /** Finds the children without a snapshot, before any group starts or is dropped. The split entry identifies the parent. */
@@ -62,7 +62,7 @@ async function hasSplitEntry(log: WriteAheadLog, parent: RecoveredGroup, base: E
   return entries.map(childBaseAt).some(({ term, chain }) => term === base.term && chain === base.chain)
 }
 
-/** Returns the size of the child's snapshot. */
+/** Replays the parent up to the split entry at `end`, and saves the child's snapshot. Returns its size. */
 async function replaySplit(parent: RecoveredGroup, end: EntryId, options: ReseedOptions): Promise<number> {
   const { log, seeds, createReplayMachine, isStateLost } = options
   if (createReplayMachine === undefined || (await isStateLost(parent.group))) throw noBaseError()

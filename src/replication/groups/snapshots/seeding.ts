@@ -7,7 +7,7 @@ import type { AppliedMembers } from '../membership/index.ts'
 import type { Seed, Seeds } from './seeds.ts'
 
 /**
- * A child's first term is so much higher than the term of the split entry. A node that has not heard of the split still reports
+ * A child's first term is this much higher than the term of the split entry. A node that has not heard of the split still reports
  * the parent's term for the child's data, and Kafka's clients ignore a leader with a lower term than one they have seen.
  */
 const termLead = 1_000
@@ -41,7 +41,7 @@ export interface SeedingOptions {
  * 4. The child inherits that configuration as it is. So all its seeds agree, even if a change of voters was under way.
  */
 export class Seeding {
-  /** The last split entry that was applied since the start. */
+  /** The index of the last split entry that was applied since the start. */
   lastIndex = 0
   readonly #options: SeedingOptions
   readonly #stopped = Promise.withResolvers<undefined>()
@@ -69,7 +69,9 @@ export class Seeding {
     this.#writing = writing
   }
 
-  /** Undefined unless a child lacks its snapshot. Resolves when all have theirs, also if the group has stopped first. */
+  /**
+   * A promise that resolves when all children have their snapshots, or when the group has stopped. Undefined if none lacks one.
+   */
   get writing(): Promise<void> | undefined {
     return this.#writing
   }
@@ -78,7 +80,10 @@ export class Seeding {
     this.#stopped.resolve(undefined)
   }
 
-  /** Returns what is left to do after the earlier splits. */
+  /**
+   * Begins to seed the child. Returns the rest of the work, which runs after that of earlier splits, or undefined if this replica
+   * does not seed.
+   */
   #seed(split: Split, mark: SnapshotMetadata): (() => Promise<void>) | undefined {
     const { group, nodeId, seeds, members, condition } = this.#options
     const { voters, outgoing, learners } = mark.configuration
@@ -112,7 +117,7 @@ export class Seeding {
     const { time, logger, seeds, raft, flusher, condition, isStopped } = this.#options
     const { child } = split
     const startMs = time.monotonicMs()
-    // A state that has proved wrong seeds nothing. The child then comes from its leader.
+    // A state that has proved wrong seeds nothing. The child's replica then gets its state from the child's leader.
     const isWanted = (): boolean => !isStopped() && condition.lossCount === lossCount
     if (isWanted()) await flusher.reach(mark.end.index)
     while (isWanted()) {
@@ -150,8 +155,8 @@ interface Campaigner {
 }
 
 /**
- * Asks for votes until the first election of a child begins, because no leader exists that it could disturb. The other replicas
- * start a moment later than this one, and miss the first requests.
+ * Makes a new child ask for votes again and again, until its first election begins. That is safe, because it has no leader to
+ * disturb. It must repeat, because the other replicas start a moment later than this one, and miss the first requests.
  */
 export function campaignAtOnce({ raft, time, limits, event }: Campaigner): void {
   const { term } = raft

@@ -12,7 +12,7 @@ export interface Seed {
 /** A child that may acknowledge writes without a snapshot. Its base on the disk is the snapshot and the log of its parent. */
 interface Unsaved {
   readonly parent: number
-  /** Undefined after a restart. */
+  /** The child's first state in memory. Undefined after a restart. */
   readonly seed: Seed | undefined
   ended(): void
 }
@@ -20,7 +20,7 @@ interface Unsaved {
 interface SeedsOptions {
   recovered(group: number): RecoveredGroup | undefined
   openSnapshots(group: number): Promise<SnapshotStore>
-  /** `hasUnsaved` has become false. */
+  /** Called when `hasUnsaved` becomes false. */
   allSaved(): void
 }
 
@@ -43,7 +43,7 @@ export class Seeds {
     this.openSnapshots = options.openSnapshots
   }
 
-  /** Whether this node has ever started a replica of the group. It may have fetched files. */
+  /** Whether this node has ever started a replica of the group. Such a replica may have fetched files. */
   hasStarted(group: number): boolean {
     return this.#started.has(group) || this.#options.recovered(group) !== undefined
   }
@@ -65,7 +65,7 @@ export class Seeds {
     this.#favoured.add(child)
   }
 
-  /** Returns whether the replica should campaign at once. */
+  /** Records that the group starts. Returns whether the replica should campaign at once. */
   starting(group: number): boolean {
     this.#started.add(group)
     this.unstarted.delete(group)
@@ -98,12 +98,12 @@ export class Seeds {
       .map(([child, { parent }]) => ({ parent, child }))
   }
 
-  /** Resolves with `release`. */
+  /** Records a child without a snapshot. Resolves when `release` is called for it. */
   addUnsaved(child: number, parent: number, seed?: Seed): Promise<void> {
     return new Promise((ended) => this.#unsaved.set(child, { parent, seed, ended }))
   }
 
-  /** The group needs no parent: it has a snapshot, or was dropped. */
+  /** Records that the group does not need its parent any more, because it has a snapshot or was dropped. */
   release(group: number): void {
     this.#unsaved.get(group)?.ended()
     if (this.#unsaved.delete(group) && !this.hasUnsaved) this.#options.allSaved()

@@ -37,8 +37,8 @@ export interface SnapshotInstallOptions<Result> {
 /**
  * Replaces the state by a received snapshot, and also the log unless it continues from there.
  *
- * The storage queue runs an install alone. `condition` says so from before the store changes until every part stands at the end
- * of the snapshot. Meanwhile nothing is applied, written to the store, read or saved.
+ * The storage queue runs an install alone. `condition.isInstalling` is true from before the store changes until every part of the
+ * group is at the end of the snapshot. Meanwhile nothing is applied, written to the store, read or saved.
  */
 export class SnapshotInstall<Result> {
   readonly #options: SnapshotInstallOptions<Result>
@@ -47,7 +47,7 @@ export class SnapshotInstall<Result> {
     this.#options = options
   }
 
-  /** Errors: `disk-full`, after which it can be called again; `stopped`. */
+  /** Installs the snapshot of `operation`. Errors: `disk-full`, after which it can be called again; `stopped`. */
   async install(operation: InstallOperation): Promise<void> {
     const { machine, backend, snapshots, log, logger, group, limits } = this.#options
     const { condition, storage, applier, proposals, members, flusher, writer, comparison } = this.#options
@@ -56,7 +56,7 @@ export class SnapshotInstall<Result> {
     assert(file !== undefined, 'the snapshot to install is on the disk')
     condition.beginInstall()
     await condition.marked()
-    // Without its mark, the lost state must stay as it is: the next start has to recognise it again.
+    // After a stop the mark may be missing. The lost state must then stay as it is, so that the next start recognises it again.
     if (this.#options.isStopped()) throw stoppedError()
     await flusher.settle()
     await loadSnapshot({ machine, backend, snapshots, limits }, file, () => {
@@ -71,7 +71,7 @@ export class SnapshotInstall<Result> {
     flusher.replaced(end.index)
     comparison.stateReplaced()
     logger.log('info', 'snapshot-installed', { index: end.index, bytes: file.sizeBytes })
-    // The log now continues from this snapshot, however many newer ones have arrived.
+    // This snapshot is kept however many newer ones have arrived, because the log continues from it.
     await snapshots.prune(snapshotsKept, ({ end: { index } }) => index === end.index || storage.awaits(index))
     if (condition.phase === 'lost') {
       await condition.repaired()

@@ -23,7 +23,10 @@ export interface SnapshotOffersOptions {
   send(to: NodeId, message: PeerMessage): boolean
 }
 
-/** Longer than a refused offer lasts, because the leader saves no snapshot during an offer. */
+/**
+ * The pause between two reminders of one snapshot. It is longer than a refused offer lasts, because the leader saves no snapshot
+ * during an offer.
+ */
 const remindMs = 30_000
 
 const aloneText =
@@ -69,8 +72,8 @@ export class SnapshotOffers {
   }
 
   /**
-   * Tells peers that are out of space of the newest snapshot, which they take if it frees some. Raft would go on sending them the
-   * entries that it still has.
+   * Announces the newest snapshot to `peers`, which are out of space. They take it if it frees space. Raft alone would not offer
+   * it, because it still has the entries that they lack.
    */
   remind(peers: readonly NodeId[]): void {
     const { raft, snapshots, time } = this.#options

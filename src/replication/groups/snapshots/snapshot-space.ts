@@ -1,5 +1,5 @@
-// What snapshots cost on disk, judged by the size of the state. That size has the unit of the state machine, such as bytes of
-// memory, so it is compared only with its own earlier values.
+// Estimates what snapshots cost on disk from the size of the state. That size is in the state machine's own unit, such as bytes
+// of memory, so it is compared only with its own earlier values.
 
 export interface KeptSnapshot {
   readonly fileBytes: number
@@ -8,7 +8,10 @@ export interface KeptSnapshot {
 }
 
 const mebibyte = 1024 * 1024
-/** The part of the state that must be gone. */
+/**
+ * The fraction by which the state must have shrunk before its snapshot is replaced, on a disk with ample space and on a short
+ * one.
+ */
 const shrunkShare = { ample: 0.5, short: 0.25 } as const
 
 /** Whether so much data was deleted since a snapshot began that replacing it returns at least `gainBytesMin`. */
@@ -34,7 +37,7 @@ export function nextSnapshotBytes(
   stateBytes: number,
   logBytes: number,
 ): number {
-  // The overhead of a small state says nothing about a large one.
+  // The ratio of file size to state size counts only for a large state. That of a small one is mostly overhead.
   const isTypical = newest !== undefined && newest.stateBytes >= mebibyte
   const scale = isTypical ? Math.min(newest.fileBytes / newest.stateBytes, 1) : 1
   return Math.min(scale * stateBytes, (newest?.fileBytes ?? 0) + logBytes)

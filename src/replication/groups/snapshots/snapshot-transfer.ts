@@ -11,12 +11,15 @@ export interface SnapshotTransferOptions {
   readonly logger: Logger
   readonly maybe?: Maybe | undefined
   readonly snapshots: SnapshotStore
-  /** Keeps no reference to the bytes of the message. */
+  /** Sends a message, and keeps no reference to its bytes. */
   send(to: NodeId, message: NodeMessage): boolean
-  /** Undefined if snapshots contain the whole state. */
+  /** Fetches the files that a snapshot refers to. Undefined if snapshots contain the whole state. */
   readonly complete: GroupFiles<unknown>['complete'] | undefined
   readonly copy?: Pick<MoveCopy, 'fetched'>
-  /** False once the replica has caught up through the log. It may have deleted data that the snapshot refers to since. */
+  /**
+   * Whether the replica still needs the snapshot. False once it has caught up through the log, and may have deleted data that the
+   * snapshot refers to.
+   */
   isNeeded(mark: SnapshotMetadata): boolean
   hasRoomFor(sizeBytes: number): boolean
   /** A snapshot is complete and checked on this node. */
@@ -27,7 +30,7 @@ export interface SnapshotTransferOptions {
 }
 
 const partBytesMax = 256 * 1024
-/** Parts that are requested ahead, as much as a few append messages contain. A busy leader responds late. */
+/** How many parts are requested ahead, because a busy leader responds late. They are as large as a few append messages. */
 const windowParts = 32
 /** The receiver retries a request that has no response after this time. */
 const stalledMs = 1_000
@@ -86,9 +89,9 @@ export class SnapshotTransfer {
   }
 
   /**
-   * Whether a peer still needs the log after the newest snapshot, which ends at `index`. That is so during a transfer, and until
-   * the peer has caught up to `index`. It ends for a peer that has caught up to a later snapshot than the one it got. `matchOf`
-   * returns the last entry that the peer is known to have, or undefined if the peer does not matter.
+   * Whether a peer still needs the log after the newest snapshot, which ends at `index`. A peer needs it during a transfer, and
+   * then until it has caught up to `index`, for `catchUpMs` at most. `matchOf` returns the last entry that the peer is known to
+   * have, or undefined if the peer does not matter.
    */
   needsLog(index: number, matchOf: (peer: NodeId) => number | undefined): boolean {
     const nowMs = this.#options.time.monotonicMs()
@@ -182,7 +185,8 @@ export class SnapshotTransfer {
       freePart(bytes)
       if (!isLast) return
       this.#delivered.set(to, end)
-      // A peer that fails to install a snapshot again and again must not keep the log for ever.
+      // The time starts only once for each snapshot: a peer that fails to install it again and again must not keep the log for
+      // ever.
       if (this.#catchingUp.get(to)?.end.index !== end.index)
         this.#catchingUp.set(to, { end, sinceMs: this.#options.time.monotonicMs() })
       this.#close(to, 'delivered')
@@ -210,7 +214,7 @@ export class SnapshotTransfer {
     if (!pull.isCompleting) this.#abandon(pull)
   }
 
-  /** The state was wrong, and so is what was fetched to complete it. */
+  /** Abandons a pull that is fetching files: the state was wrong, so what was fetched to complete it is wrong too. */
   stateLost(): void {
     if (this.#pull?.isCompleting === true) this.#abandon(this.#pull)
   }
@@ -247,7 +251,7 @@ export class SnapshotTransfer {
     if (pull === undefined || time.monotonicMs() - pull.lastProgressMs < stalledMs) return
     pull.lastProgressMs = time.monotonicMs()
     const position = pull.receiver?.receivedBytes ?? 0
-    // A paced pull has lost nothing. Its request only keeps the offer open.
+    // A pull that waits for the throttle has lost no part. Its request only keeps the offer open.
     if (!pull.isPaced) pull.requestedBytes = position
     this.#request(pull, position, 1)
   }
@@ -352,8 +356,8 @@ export class SnapshotTransfer {
 }
 
 /**
- * Frees a part at once, because the garbage collector would run for every 64 MiB of them. Only a part of several frames is sure
- * to share its memory with no other message.
+ * Frees a part at once, because the garbage collector would run for every 64 MiB of them. Only a part larger than one frame is
+ * freed: a smaller one may share its memory with other messages.
  */
 function freePart(bytes: Uint8Array): void {
   if (bytes.length > framePayloadMax) freeMemory(bytes)

@@ -40,14 +40,14 @@ export interface SnapshotWriterOptions<Result> {
   readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
   readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
   readonly storage: Pick<StorageQueue, 'awaits'>
-  /** Undefined if snapshots contain the whole state. */
+  /** Set if the group has files outside its snapshots. */
   readonly files: object | undefined
   readonly condition: Pick<StateCondition, 'phase' | 'lossCount'>
   readonly seeds?: Pick<Seeds, 'isUnsaved'>
   readonly seeding?: Pick<Seeding, 'lastIndex' | 'writing'> | undefined
   /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
   needsLog(index: number): boolean
-  /** Whether all voters have the log up to `index`. */
+  /** Whether all voters have the log up to `index`, so that only learners can need it. */
   isOnlyForLearners?(index: number): boolean
   /** Runs `action` in the next turn of the group. */
   event(action: () => void): void
@@ -59,19 +59,25 @@ export interface SnapshotWriterOptions<Result> {
 export const snapshotsKept = 2
 const logPollMs = 5
 const firstElectionMs = 200
-/** The size of a store is not cheap enough for each turn. */
+/** The interval at which the state is measured. Asking a store for its size is too expensive for each turn. */
 const measureMs = 1_000
 /** A follower that needs an entry for its next snapshot waits this long for the leader to add one. */
 const entryWaitMs = { ample: 10_000, short: 1_000 }
-/** An attempt that fills the disk takes the space of the log for a moment. The next one waits for a new measurement. */
+/**
+ * The pause after a snapshot has filled the disk. Each such attempt takes the space that the log needs, so the next one waits for
+ * a new measurement.
+ */
 const diskFullPauseMs = 5_000
-/** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
+/** The least cost of a snapshot, for its syncs, as a fraction of `snapshotLogBytesMin`. */
 const syncsShare = 1 / 16
-/** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
+/** For a learner that is slow or has a full disk, at most this multiple of the usual log is kept. */
 const learnerLogsMax = 8
 /** A replica that has more committed entries than this to apply is catching up. */
 const applyLagMax = 1_000
-/** A snapshot would slow it and soon be outdated. So it waits for the end, or for this multiple of the usual log. */
+/**
+ * A replica that is catching up postpones its snapshot until it has caught up, or its log has this multiple of the usual size. A
+ * snapshot would slow it down and soon be outdated.
+ */
 const catchUpLogsMax = 4
 
 /**
@@ -88,7 +94,8 @@ const catchUpLogsMax = 4
  * 6. A snapshot after a split entry is saved when the child has its own. One that was open at that entry is dropped, because it
  *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
  * 7. Snapshots follow the live data: when much of it was deleted, they are replaced, however little the log has grown.
- * 8. A snapshot that the disk has no room for is not begun, because it would take the space of the log. The older one goes first.
+ * 8. A snapshot that the disk has no room for is not begun, because it would take the space of the log. The older snapshot is
+ *    deleted to make room.
  * 9. A deletion reaches a peer that is out of space only as a snapshot. So the leader then saves one.
  */
 export class SnapshotWriter<Result> {
@@ -107,25 +114,30 @@ export class SnapshotWriter<Result> {
   #bytesAtLast = 0
   /** `host.appliedBytes` when the last snapshot began. */
   #bytesOfAllAtLast = 0
-  /** The log that followed the last snapshot at the start. Its groups are unknown, so it counts as own and as that of others. */
+  /**
+   * The bytes of log that followed the last snapshot at the start. Which groups wrote them is unknown, so they count both as this
+   * group's and as those of others.
+   */
   #inheritedBytes: number
   /** `host.shortenings` when a request was last accepted. */
   #shortenings = 0
   /** Snapshots that are still needed to release all of the log before the last request. */
   #snapshotsOwed = 0
-  /** After a full disk, they wait until then. */
+  /** After a full disk, the owed snapshots wait until this time. */
   #owedFromMs = Number.NEGATIVE_INFINITY
-  /** The log that failed snapshots have stopped counting. The next one may still have all its data. */
+  /**
+   * The log bytes that were counted before snapshots that then failed. The next snapshot may still have to hold all their data.
+   */
   #unsavedLogBytes = 0
   #firstPollMs: number | undefined
-  /** The size of the state as of the last second. Undefined if the state does not tell. */
+  /** The size of the state, measured within the last second. Undefined if the state machine does not report it. */
   #stateBytes: number | undefined
   #nextMeasureMs = Number.NEGATIVE_INFINITY
   /** The size of the state when each snapshot began. */
   readonly #stateBytesOf = new WeakMap<SnapshotFile, number>()
   /** The largest size of the state since it last shrank for a peer that is out of space. */
   #peakBytes = 0
-  /** Since when a snapshot is wanted, and there is no entry for it. */
+  /** Since when a snapshot is wanted, but cannot be made, because no entry follows the last one. */
   #idleSinceMs: number | undefined
   /** `lastIndex` when the older snapshot was last given up. */
   #crampedIndex: number | undefined
@@ -150,7 +162,7 @@ export class SnapshotWriter<Result> {
     if (this.#awaitsChild()) return
     if (!this.#isWriting && this.#repairs()) return
     const { limits, snapshots, raft } = this.#options
-    // A quiet group writes no next snapshot, which would remove the old one too.
+    // Prune here, because a quiet group may write no further snapshot, which would remove the old one.
     if (!this.#isWriting && snapshots.isPruneDue) this.#run(snapshots.pruneSpared())
     const entries = this.#options.applier.appliedEnd.index - this.lastIndex
     const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
@@ -158,7 +170,7 @@ export class SnapshotWriter<Result> {
     const isPinning =
       !this.#isWriting && (this.#isPinning() || this.#owesSnapshot() || this.#keepsDeletedData())
     if (isPinning) this.#options.flusher.flush()
-    // One new entry is enough: none is added while another one is in flight.
+    // A snapshot needs one new entry. The leader adds an empty one, unless another entry is in flight.
     const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
     if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
     if (isPinning && entries === 0) this.#awaitEntry()
@@ -191,7 +203,10 @@ export class SnapshotWriter<Result> {
     return fits && (condition.phase === 'lost' || hasShrunk(this.#nextBytes, sizeBytes))
   }
 
-  /** Only the leader can add an entry, and its node may have no reason to. */
+  /**
+   * Waits for the leader to add the entry that a snapshot needs. Its node may have no reason to, so after `entryWaitMs` this
+   * replica frees space by giving up its older snapshot.
+   */
   #awaitEntry(): void {
     const nowMs = this.#options.time.monotonicMs()
     this.#idleSinceMs ??= nowMs
@@ -245,7 +260,9 @@ export class SnapshotWriter<Result> {
     return snapshots.list().some((file, slot) => slot < snapshotsKept && isOutdated(this.#kept(file), now))
   }
 
-  /** Gives up the older snapshot and the log before the newest one. Returns false if that is done, or cannot begin yet. */
+  /**
+   * Gives up the older snapshot and the log before the newest one. Returns false if that was done already, or cannot begin yet.
+   */
   #giveUpOlder(): boolean {
     const { snapshots, flusher } = this.#options
     if (this.#crampedIndex === this.lastIndex) return false
@@ -266,7 +283,10 @@ export class SnapshotWriter<Result> {
     return Math.max(bytes, syncsShare * limits.snapshotLogBytesMin)
   }
 
-  /** Clients wait for the first election of a child, so it comes before the child's snapshot, and that before the parent's. */
+  /**
+   * Whether a snapshot must wait because of a split. Clients wait for the first election of a child, so the order is: that
+   * election, the child's snapshot, the parent's snapshot.
+   */
   #awaitsChild(): boolean {
     const { group, time, seeds, seeding } = this.#options
     if (seeds?.isUnsaved(group) !== true) return seeding?.writing !== undefined
@@ -298,7 +318,7 @@ export class SnapshotWriter<Result> {
   async #keepOnly(file: SnapshotFile): Promise<void> {
     const { snapshots, time, condition } = this.#options
     const { lossCount } = condition
-    // It is about to be the only copy on this node.
+    // The snapshot is verified first, because it is about to be the only copy on this node.
     if (!(await snapshots.verify(file, () => time.yieldBulkTurn()))) return
     if (condition.phase === 'serving' && condition.lossCount === lossCount) await this.#release(1)
   }
@@ -308,7 +328,8 @@ export class SnapshotWriter<Result> {
   }
 
   /**
-   * Uses the size of the last snapshot. The current state may grow as fast as the log, and then the log would never exceed it.
+   * The size of the log at which a snapshot is due. It is based on the last snapshot and not on the current state, which may grow
+   * as fast as the log, so that the log would never exceed it.
    */
   get #logBytesMax(): number {
     const { limits, snapshots, host } = this.#options
@@ -327,12 +348,18 @@ export class SnapshotWriter<Result> {
     return this.#inheritedBytes + ofOthers > this.#pinnedBytesMax
   }
 
-  /** All quiet groups pin the same files. Their snapshots together must not cost more than the log that they release. */
+  /**
+   * How much log this group may pin before it writes a snapshot. All quiet groups pin the same files, and their snapshots
+   * together must not cost more than the log that they release.
+   */
   get #pinnedBytesMax(): number {
     return Math.max(this.#logBytesMax, this.#options.host.snapshotCost ?? 0)
   }
 
-  /** Whether the node has asked for the log. The request waits until snapshots take less space than the log. */
+  /**
+   * Whether a snapshot is due because the node has called `shortenLog`. That request waits until the snapshots take less space
+   * than the log.
+   */
   #owesSnapshot(): boolean {
     const { host, log } = this.#options
     const { shortenings = 0 } = host
@@ -349,7 +376,7 @@ export class SnapshotWriter<Result> {
     const owed = this.#snapshotsOwed
     this.#snapshotsOwed = Math.max(owed - 1, 0)
     const keepOwing = (error: unknown): never => {
-      // The node repeats its request only when the log grows, which a short disk prevents.
+      // The snapshot stays owed, because the node repeats its request only when the log grows, which a short disk prevents.
       if (isQuorateError(error, 'disk-full')) {
         this.#snapshotsOwed = Math.max(this.#snapshotsOwed, owed)
         this.#owedFromMs = this.#options.time.monotonicMs() + diskFullPauseMs
@@ -506,7 +533,10 @@ export class SnapshotWriter<Result> {
   }
 }
 
-/** Each read frees the chunk before, if it may. The chunks of a large state would cause one full collection after the other. */
+/**
+ * Returns a `next` that frees the previous chunk, if the source allows it. The chunks of a large state would otherwise cause one
+ * full garbage collection after the other.
+ */
 function freeingReader(source: SnapshotSource): SnapshotSource['next'] {
   let chunk: Uint8Array | undefined
   return () => {

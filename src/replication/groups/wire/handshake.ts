@@ -58,7 +58,7 @@ export interface Refusal {
 /** Sent instead of a hello by a new member without data. Any member can look up its id by its peer URLs. */
 export interface WhoAmI {
   readonly peerUrls: readonly string[]
-  /** The node wants to be a data member. Then it brings its id. */
+  /** Set if the node wants to join as a data member, which chooses its own id. */
   readonly joining?: Joining
 }
 export interface Joining {
@@ -68,7 +68,7 @@ export interface Joining {
   readonly isChecked: boolean
   /** A secret that permits the join instead of a certificate. */
   readonly token?: string
-  /** Only a data node has one. Its meaning is up to the members that admit it. */
+  /** How a data node describes itself. Other nodes send none. Only the members that admit it interpret these bytes. */
   readonly description?: Uint8Array
 }
 export interface YouAre {
@@ -157,7 +157,7 @@ export function encodeWhoAmI(request: WhoAmI): Uint8Array {
   writer.u8(typeWhoAmI)
   writer.u16(peerProtocolVersion)
   const { peerUrls, joining } = request
-  // The URLs of a data node follow its description.
+  // A data node sends an empty list here, and its URLs after its description.
   writeStrings(writer, joining?.description === undefined ? peerUrls : [])
   if (joining === undefined) return writer.copy()
   const { id, name, isChecked, token, description } = joining

@@ -26,7 +26,9 @@ export type NodeMessage =
       readonly kind: 'rpcRequest'
       readonly id: number
       readonly audience: Audience
-      /** See `RpcOptions`. It is not encoded: only such a request gets a send time. */
+      /**
+       * See `RpcOptions`. The flag itself is not encoded: the receiver knows such a request by its send time, which others lack.
+       */
       readonly isPerishable?: true
       readonly bytes: Uint8Array
     }
@@ -56,7 +58,7 @@ export type NodeMessage =
   | {
       readonly kind: 'logPositions'
       readonly run: number
-      /** When this run began. */
+      /** The position of the sender's journal when its current run began. */
       readonly start: bigint
       readonly position: bigint
       /** The sender knows that its disk is an old copy. */
@@ -73,8 +75,9 @@ export interface ForwardedCommand {
 }
 
 /**
- * The handler of an RPC. `node`: the leader's, for member changes. `api`: the leader's, for the owner of the group. `replica`:
- * that of the receiver, leader or not. The order is that of the format.
+ * Which handler serves an RPC. `node`: the leader's handler for changes of members. `api`: the leader's handler that the owner of
+ * the group has set. `replica`: the handler of the receiver, leader or not. The index in this list is sent, so the order is
+ * fixed.
  */
 const audiences = ['node', 'api', 'replica'] as const
 export type Audience = (typeof audiences)[number]

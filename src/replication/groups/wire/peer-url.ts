@@ -24,8 +24,8 @@ export function urlOf({ host, port, isSecure, socketPath }: Address): string {
 }
 
 /**
- * Where to connect to a member with these peer URLs. `instead` is another address for it, for example that of a proxy, which
- * passes TLS on. Error `address-invalid`.
+ * Returns where to connect to a member with these peer URLs. `instead` replaces their addresses, for example with that of a proxy
+ * which passes TLS through. Error `address-invalid`.
  */
 export function dialledAddresses(peerUrls: readonly string[], instead: Address | undefined): Address[] {
   const addresses = peerUrls.map(parseAddress)
@@ -41,7 +41,7 @@ export function normalizeUrl(url: string): string {
   return urlOf(parseAddress(url))
 }
 
-/** Undefined: the text is not an IPv6 address. */
+/** Returns the shortest spelling of an IPv6 address, or undefined if the text is none. */
 function shortestIpv6(text: string): string | undefined {
   const url = `http://[${text}]`
   return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : undefined

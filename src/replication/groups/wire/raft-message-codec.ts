@@ -129,7 +129,7 @@ export function readRaftMessage(
   }
 }
 
-/** The index is left out, because the entries of a request are consecutive. */
+/** Writes an entry without its index, because the entries of a request are consecutive. */
 function writeEntry(writer: ByteWriter, entry: Entry): void {
   writer.u53(entry.term)
   writer.u8(entry.kind)

@@ -50,7 +50,10 @@ export function readStrings(reader: ByteReader): string[] {
   return texts
 }
 
-/** Undefined: no error. A code of a newer build is unknown here and becomes `outcome-unknown`: it is an error in any case. */
+/**
+ * Reads an error code, or undefined for success. A code that only a newer build knows becomes `outcome-unknown`, so that it stays
+ * an error.
+ */
 export function readCode(reader: ByteReader): ErrorCode | undefined {
   const text = readString(reader)
   if (text === '') return undefined
