@@ -35,7 +35,7 @@ export const borrowedValues: TableEncoding = {
   keyEncoder,
 }
 
-/** Views of larger values are not kept. */
+/** `borrow` caches its views only for values up to this size. */
 const keptViewBytesMax = 4096
 /** Below this size a loop is faster than Uint8Array.set. */
 const copyByLoopBytesMax = 64

@@ -16,7 +16,7 @@ import { commitOverheadBytes, reserveSpace } from './space.ts'
  */
 export const dataFile = 'data.mdb'
 const lockFile = 'lock.mdb'
-/** More than lmdb maps for the readers of a store. */
+/** The allocated size of the lock file. It is more than lmdb maps for the readers of a store. */
 const lockFileBytes = 4096
 const pageSizes: readonly number[] = [4096, 8192, 16384, 32768, 65536]
 
@@ -108,7 +108,7 @@ export async function closeToOthers(directory: string): Promise<void> {
   }
 }
 
-/** Opens a file like lmdb will, but never creates it. */
+/** Throws if lmdb could not open the file for writing. A missing file is no error, and is not created. */
 async function tryToOpen(path: string): Promise<void> {
   try {
     await (await open(path, constants.O_RDWR)).close()

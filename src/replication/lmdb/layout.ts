@@ -29,11 +29,11 @@ export const nodeKinds = { large: 1, tree: 2 } as const
 export const magic = 0xbeefc0de
 export const version = 2
 const noPage = 2n ** 64n - 1n
-/** MDB_INTEGERKEY, which the tree of free pages has, and a flag of the npm package. */
+/** The flags of a root: MDB_INTEGERKEY, which the tree of free pages has, and a flag that the npm package adds. */
 const rootFlags = 0x0808
 /** Set in a root that was not synced when it was written. */
 const provisionalFlag = 0x1000
-/** No supported platform gives a process more address space. */
+/** The largest plausible map size. No supported platform gives a process more address space. */
 const mapBytesMax = 2 ** 46
 
 export interface Tree {
@@ -100,7 +100,8 @@ export function readStartRoot(path: string, head: Uint8Array, pageSize: number):
   const [even, synced, odd] = [read(0), read(pageSize / 2), read(pageSize)]
   const safe = saferOf(saferOf(even, odd), synced)
   const newest = even.transaction >= odd.transaction ? even : odd
-  // lmdb overwrites a root of another transaction with the safe one. For the same transaction it reads the page with its parity.
+  // If the newest root is of another transaction, lmdb overwrites it with the safe one. Otherwise it reads page 0 for an even
+  // transaction, and page 1 for an odd one.
   if (newest.transaction !== safe.transaction) return safe
   return { ...(safe.transaction % 2 === 0 ? even : odd), transaction: safe.transaction }
 }
@@ -148,7 +149,7 @@ export function emptyRoots(): Uint8Array {
   return bytes
 }
 
-/** mdb_pick_meta. */
+/** Returns the newer of two roots, or the older one if the newer is provisional. Source: mdb_pick_meta. */
 function saferOf(left: Root, right: Root): Root {
   const newer = left.transaction >= right.transaction ? left : right
   if (right.transaction === 0) return left

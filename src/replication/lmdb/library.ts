@@ -1,2 +1,2 @@
-// The used part of lmdb. Its CommonJS edition must not load beside this one, because both would share one native key buffer.
+// The used part of lmdb. Its CommonJS build must not be loaded as well, because both would share one native key buffer.
 export { open } from 'lmdb'

@@ -22,7 +22,7 @@ const nodeOverheadBytes = 16
 /** What a leaf has in place of a value on overflow pages. Source: `MDB_ovpage` in mdb.c. */
 const overflowLinkBytes = 24
 const zeros = new Uint8Array(1024 * 1024)
-/** Zeros in one write. Each write waits for a turn of the event loop, and meanwhile the next batch grows. */
+/** The most zeros in one write. Writes are large, because each waits for a turn of the event loop while the next batch grows. */
 const writeBytesMax = 16 * zeros.length
 /** Errors after which a later attempt can succeed. lmdb reports ENOSPC as the number 28. */
 const fullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 28]

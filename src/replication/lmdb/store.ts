@@ -130,7 +130,7 @@ class LmdbStore implements StoreBackend {
   readonly #about: Table
   #fileBytes: number
   #isWriting = false
-  /** Reported during a commit, because the statistics of lmdb include its pages before they are durable. */
+  /** The size that is reported during a commit, because the statistics of lmdb include the new pages before they are durable. */
   #usedBytesBeforeWrite = 0
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
   #failure: QuorateError | undefined
@@ -155,7 +155,7 @@ class LmdbStore implements StoreBackend {
 
   peek(table: TableName, key: Uint8Array): Uint8Array | undefined {
     try {
-      // The array is as long as the longest value so far; only `length` is that of this value.
+      // lmdb reuses one buffer, whose memory is as large as the longest value so far. Only `length` is that of this value.
       const found = this.#tables[table].getBinaryFast(key)
       return found === undefined ? undefined : borrow(found, found.length)
     } catch (error) {
@@ -301,7 +301,10 @@ class LmdbStore implements StoreBackend {
     return tableWriteBytesMax({ depth, branches, leaves }, changes, statistics.pageSize)
   }
 
-  /** Does not count free pages inside the file: lmdb may not reuse them while a reader or the last sync needs them. */
+  /**
+   * Reserves space after the last page. Free pages inside the file do not count: lmdb may not reuse them while a reader or the
+   * last sync needs them.
+   */
   async #reserveSpace(neededBytes: number): Promise<void> {
     const { lastPageNumber, pageSize } = statisticsOf(this.#root)
     const pages = lastPageNumber + 1
@@ -318,7 +321,10 @@ type Slice = { start: Bound | undefined; end: Bound | undefined; isReverse: bool
 
 const smallestKey = Uint8Array.of(0)
 
-/** A bound that is longer than any key lies after its prefix of the largest size, and before all keys that follow the prefix. */
+/**
+ * Converts the first key of a range to a bound for lmdb. A key that is too long for lmdb is cut to the largest size, and then
+ * excluded, because the cut key sorts before it.
+ */
 function lowerBound(key: Uint8Array | undefined): Bound {
   // Always return a bound. Without one lmdb omits the key \0 from a reverse range.
   if (key === undefined || key.length === 0) return { key: smallestKey, isInclusive: true }
@@ -333,7 +339,7 @@ function upperBound(key: Uint8Array): Bound {
     : { key: key.subarray(0, keySizeMax), isInclusive: true }
 }
 
-/** The end of the range must not be empty. */
+/** Converts a range to the bounds for lmdb. Its `end` must not be the empty key. */
 function sliceOf({ first, end, reverse, limit = Number.POSITIVE_INFINITY }: KeyRange): Slice {
   const lower = lowerBound(first)
   const upper = end === undefined ? undefined : upperBound(end)
@@ -404,7 +410,7 @@ function describe(what: string, cause: unknown): string {
   return `${what} failed: ${cause instanceof Error ? cause.message : String(cause)}`
 }
 
-/** An error of an asynchronous commit has its reason in a promise that rejects. */
+/** Returns the real cause of an error. That of an asynchronous commit is in its promise `commitError`, which rejects. */
 async function causeOf(error: unknown): Promise<unknown> {
   if (!(error instanceof Error) || !('commitError' in error)) return error
   try {

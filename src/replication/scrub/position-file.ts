@@ -20,7 +20,7 @@ const formatVersion = 1
 const fileBytesMax = 16 * 1024
 const noPosition: ScrubPosition = { passStartMs: 0, lastPassEndMs: 0, checked: undefined }
 
-/** A file that is missing or cannot be used counts as no pass. */
+/** Reads the saved position. A file that is missing or cannot be used gives `noPosition`. */
 export async function readPosition(disk: Disk, path: string): Promise<ScrubPosition> {
   try {
     const file = await disk.open(path, { create: false })

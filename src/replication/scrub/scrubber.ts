@@ -4,7 +4,7 @@ import type { StoredPart } from '../wal/index.ts'
 import { readPosition, type ScrubPosition, writePosition } from './position-file.ts'
 
 export interface ScrubSection {
-  /** It stays the same across a restart. */
+  /** The name by which a pass orders the sections. It stays the same across a restart. */
   readonly name: string
   parts(): readonly StoredPart[]
 }
@@ -14,18 +14,18 @@ export interface ScrubberOptions {
   readonly time: Time
   readonly logger: Logger
   readonly dataDirectory: string
-  /** 0: no scrub. */
+  /** The rate at which files are read. 0 turns the scrub off. */
   readonly bytesPerSecond: number
-  /** From the start of one pass to the start of the next. */
+  /** The time from the start of one pass to the start of the next. */
   readonly intervalMs: number
   sections(): readonly ScrubSection[]
   failed(error: unknown): void
 }
 
-/** The counts are those since the start of the node. */
+/** The state of the scrub, with its counts since the start of the node. */
 export interface ScrubStatus {
   readonly state: 'off' | 'waiting' | 'running'
-  /** Wall clock. 0: no pass has ended yet. */
+  /** When the last pass ended, on the wall clock. 0: none has ended yet. */
   readonly lastPassEndMs: number
   readonly checkedFiles: number
   readonly checkedBytes: number
@@ -41,7 +41,7 @@ interface Retry {
   readonly dueMs: number
 }
 
-/** A node that has just started has better things to do. */
+/** The scrub waits this long after the start of the node, so that it does not slow down the catching up. */
 const startDelayMs = 60_000
 const saveEveryMs = 60_000
 /** Opening a file costs about as much as reading this. */
@@ -49,7 +49,7 @@ const fileBytes = 64 * 1024
 /** Shorter pauses are saved up, to wake the process less often. */
 const pauseMsMin = 50
 const retries: BackoffPolicy = { firstMs: 1_000, maxMs: 600_000 }
-/** Further damaged files wait for the next pass. */
+/** The most damaged files that are retried. Further ones wait for the next pass. */
 const retriesMax = 1_000
 
 export class Scrubber {
@@ -97,7 +97,7 @@ export class Scrubber {
     for (let position = this.#saved; ; position = await this.#pass(position)) {
       this.#position = position
       await this.#save()
-      // The wall clock may have gone back.
+      // The wait is limited to one interval, because the wall clock may have gone back.
       const waitMs = Math.min(position.passStartMs + intervalMs - time.wallMs(), intervalMs)
       if (position.checked === undefined) await this.#idle(time.monotonicMs() + waitMs)
     }
@@ -174,14 +174,14 @@ export class Scrubber {
       })
     } catch (error) {
       if (this.#isStopped || !isQuorateError(error)) throw error
-      // Its group has left this node.
+      // The file's group has left this node.
       if (error.code === 'stopped') return 'intact'
       this.#options.logger.log('error', 'scrub-failed', { path: part.name, cause: error.message })
       return 'damaged'
     }
   }
 
-  /** Error `stopped`. */
+  /** Waits as long as reading `bytes` takes at the configured rate. Rejects with `stopped` once the scrub has stopped. */
   async #pace(bytes: number): Promise<void> {
     this.#owedMs += (1_000 * bytes) / this.#options.bytesPerSecond
     const pauseMs = this.#owedMs < pauseMsMin ? 0 : this.#owedMs
@@ -189,7 +189,7 @@ export class Scrubber {
     await this.#pause(pauseMs)
   }
 
-  /** Error `stopped`. */
+  /** Waits `ms`, or at least one bulk turn. Rejects with `stopped` once the scrub has stopped. */
   async #pause(ms: number): Promise<void> {
     const { time } = this.#options
     if (ms <= 0) await time.yieldBulkTurn()

@@ -21,13 +21,13 @@ import {
 import type { Batch, KeyRange, Pair, StoreBackend, StoreSize, TableName, VisitPair } from './contract.ts'
 import { keyAfter, rangeInSlices } from './slices.ts'
 
-/** A meta row without a checksum begins with 3 instead. */
+/** The first byte of each row with a checksum. A meta row of a release without checksums begins with 3 instead. */
 const rowFormat = 1
 const checksumBytes = 4
 const overheadBytes = 1 + checksumBytes
 /** An error names a row by this much of its key. */
 const namedKeyBytes = 12
-/** The checksum continues this number, so that a row is valid in one table only. */
+/** The seed of the checksum for each table, so that a row is valid in one table only. */
 const tableSeed: Readonly<Record<TableName, number>> = {
   meta: 1,
   links: 2,
@@ -52,7 +52,10 @@ export class CheckedBackend implements StoreBackend {
   /** Called when a read finds damage. The read throws the result. */
   onDamage: (cause: string) => Error = (cause) => new QuorateError('data-damaged', cause)
   readonly #rows: StoreBackend
-  /** The stored values of the last commit. The next one frees them, because only one runs at a time. */
+  /**
+   * The buffer with the stored values of the last commit. The next commit frees it, which is safe because only one runs at a
+   * time.
+   */
   #lastCommit = allocateMemory(0)
 
   constructor(rows: StoreBackend) {

@@ -229,7 +229,7 @@ const leafSizeMax = 128
  * them.
  */
 export class OrderedEntries {
-  /** Never empty. Only a single leaf can be empty. */
+  /** The leaves, at least one. A leaf can be empty only if it is the only one. */
   #leaves: Entry[][] = [[]]
   #size = 0
   /** Saves most searches for missing keys. Created with the second leaf. */
@@ -357,7 +357,7 @@ class KeyFilter {
 }
 
 const filterBits = 18
-/** Keys usually differ near their end. */
+/** Only this many bytes at the end of a key are hashed, because keys usually differ near their end. */
 const hashedBytesMax = 24
 
 /** FNV-1a of the last bytes, with the bits mixed once more. */
