@@ -11,19 +11,22 @@ import {
   witnessesNeeded,
 } from './exchange.ts'
 
-/** What a change can do to the requests of clients. `forbids` is right for any change while access control is on. */
+/** What a change can do to the requests of clients. `forbids` is the safe choice for any change while access control is on. */
 export type AccessEffect = 'enables' | 'disables' | 'allows' | 'forbids'
 
-/** The clock of the holder may be slower. */
+/** How long to wait until a lease has certainly ended. It is longer than the lease, because the holder's clock may be slower. */
 const leaseEndMs = 1.15 * leaseMs
-/** The error leaves before `etcdctl` gives up. */
+/** The longest wait for the witnesses. It ends in time for the error to reach `etcdctl` before that gives up. */
 const confirmMsMax = 4_500
 /** `auth enable` uses this last part of its wait to ask the silent nodes as a client would. */
 const directAskMs = 1_000
 const retryMs = 100
 const namesMax = 10
 
-/** It depends on the request alone: the repetition of an unacknowledged change alters nothing, and must wait all the same. */
+/**
+ * Returns the effect of a request. It depends on the request alone, and not on what has changed: the repetition of an
+ * unacknowledged change alters nothing, but must wait all the same.
+ */
 export function effectOf(request: AccessRequest): AccessEffect {
   switch (request.kind) {
     case 'enable':
@@ -36,7 +39,7 @@ export function effectOf(request: AccessRequest): AccessEffect {
     case 'grantRole':
       return 'allows'
     case 'grantPermission':
-      // It replaces the permission for the same range.
+      // A grant replaces the permission for the same range, so anything less than `readwrite` may take a right away.
       return request.permission?.type === 'readwrite' ? 'allows' : 'forbids'
     default:
       return 'forbids'
@@ -46,11 +49,12 @@ export function effectOf(request: AccessRequest): AccessEffect {
 /** See `AccessLease.announce`. */
 export async function announce(options: LeaseOptions, effect: AccessEffect): Promise<string | undefined> {
   if (!options.users.isEnabled && effect !== 'disables') return undefined
-  // A node that joins later begins with a catalog that has the change.
+  // Only the present nodes count. One that joins later begins with a catalog that has the change.
   const all = options.nodes.all()
   const others = all.filter(({ id }) => id !== options.self)
   if (others.length === 0) return undefined
-  // A node that restarts has no lease. But it must still know that it needs one, and so must this node.
+  // A node that restarts has no lease, but must still know that it needs one. So all nodes, including this one, must store that
+  // access control is on.
   const mustBeDurable = effect === 'enables'
   const confirmations = new Confirmations(options, mustBeDurable ? all : others, mustBeDurable)
   try {
@@ -68,20 +72,22 @@ async function awaitEnough(
   effect: Exclude<AccessEffect, 'enables'>,
 ): Promise<void> {
   if (effect === 'allows' || effect === 'disables') {
-    // Clients will use the new permission at any node that they can reach.
+    // Wait for the connected nodes, because clients will use the new permission at any node that they can reach.
     await confirmations.until((node) => options.isConnected(node.id), 0, leaseEndMs)
   } else {
     const silent = await confirmations.until(isWitness, witnessesNeeded - 1, confirmMsMax)
     if (silent.length >= witnessesNeeded) throw unconfirmed(options, silent)
-    // Only from here on, nobody grants a lease to a node without the change. So the wait for the last one must not begin earlier.
+    // Only now that enough witnesses have the change can no node without it get a new lease. So the wait for the remaining leases
+    // to end must not begin earlier.
     await confirmations.until(() => true, 0, leaseEndMs)
   }
 }
 
 /**
+ * Waits for the nodes after access control was switched on. Resolves with a warning if some stay silent: that is no error,
+ * because the call must work while a node is down. Fails if a silent node is seen serving clients without a login.
  * A node that believes access control to be off has no lease to lose, so no wait would stop it. `Notices` tells it when it is
  * back. The wait is for a node that has also missed the switching off, and still has a lease on the permissions from before.
- * Silence alone is no error, because the call must work while a node is down. It resolves with a warning then.
  */
 async function awaitEnabled(
   options: LeaseOptions,
@@ -109,7 +115,7 @@ class Confirmations {
     for (const node of nodes) void this.#ask(node, options.users.changeCount, mustBeDurable)
   }
 
-  /** Resolves with the silent nodes that count, as soon as there are at most `silentMax` of them, or after `limitMs`. */
+  /** Resolves with the silent nodes that pass `counts`, as soon as there are at most `silentMax` of them, or after `limitMs`. */
   until(counts: (node: ListedNode) => boolean, silentMax: number, limitMs: number): Promise<ListedNode[]> {
     const silent = (): ListedNode[] => [...this.#silent].filter(counts)
     return new Promise((resolve) => {

@@ -12,11 +12,11 @@ import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.
  * response := u53 count
  */
 const purposes = {
-  /** A node that has less than the count catches up first. */
+  /** The receiver responds with its count. If that is below the sender's, it catches up first. */
   ask: 0,
-  /** It also waits until its users are durable. */
+  /** Like `ask`, and the receiver also waits until its users are durable. */
   askDurable: 1,
-  /** Access control is on at this count. The node responds at once. */
+  /** Tells the receiver that access control is on at this count. It responds at once. */
   notice: 2,
 } as const
 
@@ -44,21 +44,30 @@ export interface LeaseOptions {
 
 export type ListedNode = ReturnType<NodeTable['all']>[number]
 
-/** A change waits this long for a node that is down. It fits into the five seconds that `etcdctl` waits by default. */
+/**
+ * The length of a lease, and so about how long a change waits for a node that is down. It fits into the five seconds that
+ * `etcdctl` waits by default.
+ */
 export const leaseMs = 3_000
-/** So many witnesses grant a lease. */
+/** How many witnesses together grant a lease. */
 export const witnessesNeeded = 2
-/** Limit of a read barrier, and of a question. */
+/** The time limit of a read barrier, and of a request for a change count. */
 export const askMsMax = 10_000
 const noticeMsMax = 1_000
 const pollMs = 20
 
-/** Role processes are none: a machine that is down would take several with it, and no change could be confirmed. */
+/**
+ * Whether a node is a witness. Role processes are not: a machine that is down would take several with it, and no change could be
+ * confirmed.
+ */
 export function isWitness({ role, partOf }: ListedNode): boolean {
   return role === 'data' && partOf === undefined
 }
 
-/** Errors: those of an RPC and of a read barrier; `unimplemented` from a node that is starting. */
+/**
+ * Resolves with the change count of node `id`, which first catches up to `wanted`. Errors: those of an RPC and of a read barrier;
+ * `unimplemented` from a node that is starting.
+ */
 export function askCount(
   options: LeaseOptions,
   id: NodeId,
@@ -68,7 +77,7 @@ export function askCount(
   return call(options, id, wanted, mustBeDurable ? purposes.askDurable : purposes.ask)
 }
 
-/** Call it only while the catalog of this node has access control on. Errors: those of `askCount`. */
+/** Tells a node that access control is on. Call it only while this node's catalog has it on. Errors: those of `askCount`. */
 export async function sendNotice(options: LeaseOptions, id: NodeId): Promise<void> {
   await call(options, id, options.users.changeCount, purposes.notice)
 }

@@ -8,8 +8,8 @@
  * - *Change count*: `AccessControl.changeCount`. It says which of two nodes knows more.
  * - *Witness*: a member outside the core, so a data node or a data member, but no role process.
  * - *Lease*: the time in which a node may assume that it knows every acknowledged change. It counts from the moment at which the
- *   node asked for it. A read barrier of the core grants it, and so do two witnesses that know no later change. So data nodes go
- *   on without the core.
+ *   node asked for it. A read barrier of the core grants it, and so do two witnesses that know no later change. So data nodes can
+ *   serve while the core is down.
  *
  * Invariants
  * 1. A node that has access control on and holds the lease has applied every acknowledged change that forbids something.

@@ -26,7 +26,10 @@ export interface AccessLease {
    * from then on at once until the node is back in touch; `stopped`.
    */
   renewed(): Promise<void>
-  /** The same, also for changes that only allow, which wait for no lease to end. Call it before a login is refused. */
+  /**
+   * Like `renewed`, but also covers changes that only allow something, which are acknowledged without waiting for leases to end.
+   * Call it before a login is refused.
+   */
   confirmed(): Promise<void>
   /**
    * Resolves when the change that this node has just committed may be acknowledged, perhaps with a warning for its
@@ -39,13 +42,19 @@ export interface AccessLease {
 const renewAfterMs = 1_000
 /** Another round begins after this time, while the earlier ones go on: a slow core must still be able to grant. */
 const roundMs = 250
-/** Rounds are counted instead of time, so that a pause of the process refuses nobody. */
+/**
+ * After this many rounds without a grant, requests are refused. Rounds are counted instead of time, so that a pause of the
+ * process refuses nobody.
+ */
 const roundsMax = askMsMax / roundMs
 const witnessesAskedMax = 4
 const stallPollMs = 50
 const revisionWithoutUsers = 1
 
-/** The clocks at the start of a round. The monotonic one may stand still while a machine is suspended. */
+/**
+ * Both clocks at the start of a round. The wall clock is needed because the monotonic one may stand still while a machine is
+ * suspended.
+ */
 interface Moment {
   readonly monotonicMs: number
   readonly wallMs: number
@@ -67,7 +76,7 @@ export class NodeAccessLease implements AccessLease {
   #granted = 0
   /** Runs while a renewal is under way. */
   #timer: Timer | undefined
-  /** Oldest first. */
+  /** The requests that wait for a round, oldest first. */
   #waiting: Waiting[] = []
   #isStopped = false
 
@@ -125,8 +134,9 @@ export class NodeAccessLease implements AccessLease {
   }
 
   /**
-   * `auth enable` may have been acknowledged during a stall, and the requests in the sockets would overtake its notice. They wait
-   * only for a moment, because a node that is cut off must stay writable, and only if the cluster has begun to create users.
+   * Whether requests must wait because `auth enable` may have been acknowledged during a stall: those in the sockets would
+   * overtake its notice. They wait only for a moment, because a node that is cut off must stay writable, and only if the cluster
+   * has begun to create users.
    */
   get #mayHaveMissedEnabling(): boolean {
     const { users, time } = this.#options
@@ -153,7 +163,8 @@ export class NodeAccessLease implements AccessLease {
       if (await asking.catch(falseIfExpected)) this.#grant(round, askedAt)
     }
     void grantIf(this.#askCore())
-    // The witnesses are spared while the core responds in time. They may all have missed that access control was switched on.
+    // The witnesses are asked only when the core is late. They are not asked while this node has missed the switching on of
+    // access control, because they may all have missed it too.
     if (round > this.#granted + 1 && !this.#options.users.hasMissedEnabling)
       void grantIf(this.#askWitnesses(round))
   }

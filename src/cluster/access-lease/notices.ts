@@ -5,7 +5,7 @@ import { type LeaseOptions, sendNotice } from './exchange.ts'
 /** The change count of an entry that this build cannot read. No node would ever catch up with it. */
 const unreadableCount = Number.MAX_SAFE_INTEGER
 const retryMs = 100
-/** A node that is starting lacks the handler for a moment. */
+/** How often a notice is sent. Retries are needed, because a node that is starting lacks the handler for a moment. */
 const attemptsMax = 50
 
 /**
@@ -14,7 +14,7 @@ const attemptsMax = 50
  */
 export class Notices {
   readonly #options: LeaseOptions
-  /** The newest notice to each node. It ends the retries of earlier ones. */
+  /** A token for the newest notice to each node. A newer token ends the retries of an earlier notice. */
   readonly #pending = new Map<NodeId, symbol>()
   readonly #unsubscribe: () => void
   #wasEnabled = false

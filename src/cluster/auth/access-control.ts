@@ -33,7 +33,10 @@ interface KnownUser {
 }
 
 const neverHadUsers: AccessEntry = { isEnabled: false, revision: 1, tokenKey: undefined }
-/** An unreadable entry may have had access control on. Without the key, no token is valid. */
+/**
+ * Stands for an entry `access` that this build cannot read. Access control counts as on, because it may be. There is no token
+ * key, so no token is valid.
+ */
 const unreadable: AccessEntry = { isEnabled: true, revision: Number.MAX_SAFE_INTEGER, tokenKey: undefined }
 
 /**
@@ -58,12 +61,12 @@ export class AccessControl {
     return this.#current().isEnabled || (this.#enabledCount > 0 && this.hasMissedEnabling)
   }
 
-  /** Access control was switched on, and the catalog does not show that yet. It counts as on. */
+  /** Whether access control was switched on, and the local catalog does not show that yet. It then counts as on. */
   get hasMissedEnabling(): boolean {
     return !this.#current().isEnabled && this.changeCount < this.#enabledCount
   }
 
-  /** Another node has access control on at this change count. */
+  /** Records that another node has access control on at this change count. */
   noteEnabled(changeCount: number): void {
     this.#enabledCount = Math.max(this.#enabledCount, changeCount)
   }
@@ -73,13 +76,16 @@ export class AccessControl {
     return this.#current().revision
   }
 
-  /** Rises with each change of users or permissions, and is the same on all nodes that have it. Enabling keeps the revision. */
+  /**
+   * A number that rises with each change of users or permissions, and is the same on all nodes that have that change. The
+   * revision alone would not do, because enabling access control keeps it.
+   */
   get changeCount(): number {
     const { revision, isEnabled } = this.#current()
     return Math.min(2 * revision + Number(isEnabled), Number.MAX_SAFE_INTEGER)
   }
 
-  /** Undefined before there are users. */
+  /** The key that signs tokens. Undefined before there are users. */
   get tokenKey(): Uint8Array | undefined {
     return this.#current().tokenKey
   }
@@ -225,7 +231,7 @@ function requireInterval(user: KnownUser, kind: AccessKind, interval: KeyInterva
   throw denied(`no permission to ${kind} ${printableStart(key)}${range}`)
 }
 
-/** A key can have more than a million bytes. */
+/** Returns the start of a key for an error text, because a key can have more than a million bytes. */
 function printableStart(key: Uint8Array): string {
   return printableBytes(key.subarray(0, 100))
 }

@@ -24,7 +24,7 @@ function readEntries(name: string, value: Uint8Array): readonly AclEntry[] {
   throw new QuorateError('data-damaged', `the catalog entry ${name} has no access rules`)
 }
 
-/** The changes of the catalog that replace `before` by `after`. Both have all rules. */
+/** Returns the changes of the catalog that replace `before` by `after`. Both are complete lists of the rules. */
 export function aclChanges(before: readonly Acl[], after: readonly Acl[]): readonly CatalogChange[] {
   const [old, next] = [byPattern(before), byPattern(after)]
   return [...new Set([...old.keys(), ...next.keys()])].flatMap((name) => {
@@ -34,7 +34,7 @@ export function aclChanges(before: readonly Acl[], after: readonly Acl[]): reado
   })
 }
 
-/** The value of each catalog entry. */
+/** Groups the rules by the name of their catalog entry, and returns the JSON value of each entry. */
 function byPattern(acls: readonly Acl[]): ReadonlyMap<string, string> {
   const entries = new Map<string, Set<string>>()
   for (const { resource, pattern, name, principal, host, operation, permission } of acls) {
@@ -55,7 +55,9 @@ export class AclDirectory {
     this.#catalog = catalog
   }
 
-  /** `version` is that of the entry `access`, which every change of a rule changes, too. */
+  /**
+   * Returns the rules. They are read again if `version`, that of the entry `access`, differs: every change of a rule changes it.
+   */
   at(version: number): AclRules {
     if (version !== this.#version) this.#rules = new AclRules(readAcls(this.#catalog))
     this.#version = version

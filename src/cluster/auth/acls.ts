@@ -53,10 +53,13 @@ export const clusterName = 'kafka-cluster'
 const anything = '*'
 /** Rules for this principal are for clients without a user, as in Kafka. */
 export const anonymous = 'ANONYMOUS'
-/** No rule has exactly this name. */
+/** A name that no rule has. `allowsAny` tests it in place of a wildcard. */
 const unusedName = '\0'
 
-/** Allowing one of these operations also allows the key. Denying one does not deny it. */
+/**
+ * For each operation, the others whose permission implies it. Only allowing carries over: denying `read` does not deny
+ * `describe`.
+ */
 const implying: Partial<Record<AclOperation, ReadonlySet<string>>> = {
   describe: new Set(['read', 'write', 'delete', 'alter']),
   'describe-configs': new Set(['alter-configs']),
@@ -146,7 +149,7 @@ function keyOf(resource: ResourceType, name: string): string {
 export interface AclFilter {
   readonly resource: ResourceType | undefined
   readonly name: string | undefined
-  /** `match`: all patterns that `name` fits. The others mean a pattern with exactly this name. */
+  /** `match`: all patterns that `name` fits. The other values select a pattern with exactly this name. */
   readonly pattern: 'literal' | 'prefixed' | 'match' | undefined
   readonly principal: string | undefined
   readonly host: string | undefined

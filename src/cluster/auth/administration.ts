@@ -52,8 +52,8 @@ const usersPerPlanMax = 900
 /**
  * Returns how the catalog must change for a request. The errors, and their precedence, are those of etcd.
  *
- * `newTokenKey` signs tokens from the first user on, or since access control was enabled. Every plan expects the current version
- * of the entry `access`, so a concurrent change makes it fail.
+ * `newTokenKey` becomes the key of tokens if there is none yet, or if the request switches access control on. Every plan expects
+ * the current version of the entry `access`, so a concurrent change makes it fail.
  */
 export function planAccessChange(
   catalog: CatalogReads,
@@ -193,7 +193,7 @@ class Directory {
     return this.#plan([this.#putRole(role, [])])
   }
 
-  /** First takes the role from all users. Otherwise they would have a new role of the same name. */
+  /** Deletes a role, and first takes it from all users. Otherwise they would get any later role of the same name. */
   deleteRole(role: string): AccessPlan {
     if (role === rootRole) this.#refuseWhileEnabled('the role root cannot be deleted')
     this.#role(role)
@@ -237,7 +237,7 @@ class Directory {
       {
         isEnabled,
         revision: access.revision + (isSwitchedOn ? 0 : 1),
-        // Copies of a data directory have the key, so there must be a way to replace it.
+        // Switching on replaces the key. Copies of a data directory have it, so there must be a way to do that.
         tokenKey: (isSwitchedOn ? undefined : access.tokenKey) ?? this.#newTokenKey,
       },
       before?.value,
@@ -292,7 +292,7 @@ class Directory {
   }
 }
 
-/** A change would overwrite the entry's content. */
+/** Refuses to change an entry that this build cannot read, because the change would overwrite its content. */
 function unreadable(name: string): never {
   throw new QuorateError('format-unsupported', `this version cannot read the catalog entry ${name}`)
 }

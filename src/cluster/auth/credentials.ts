@@ -24,16 +24,18 @@ export interface ScramVerifier {
 export type ScramMechanism = 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
 
 /**
- * The user that a member's own clients have, such as webhooks. A token of this user comes only from a member: no password leads
- * to one, not even that of a user who was created with this name.
+ * The user of a member's own clients, such as webhooks. Only a member can issue a token for it: no password leads to one, not
+ * even that of a user who was created with this name.
  */
 export const memberUser = '\0member'
 
 /** Hashes and checks passwords, and issues and checks tokens. `authenticator` implements it with Node's cryptography. */
 export interface Authenticator {
-  /** With OpenID Connect. `userOfToken` and `tokenLifeMs` know its tokens too. */
+  /** Set with OpenID Connect. `userOfToken` and `tokenLifeMs` then accept the provider's tokens too. */
   readonly provider?: ProviderTokens | undefined
-  /** Takes up to a second outside the event loop. Error: `overloaded` if too many passwords wait. */
+  /**
+   * Returns the credentials for a password. It takes up to a second outside the event loop. Error: `overloaded` if too many wait.
+   */
   hashPassword(password: string): Promise<Credentials>
   /**
    * Resolves with false for a wrong password. Without credentials the result is false and takes as long as with verifiers, so the
@@ -75,7 +77,10 @@ export interface SaltedPassword {
 
 // ---- hashes of etcd ---------------------------------------------------------------------------------------
 
-/** etcd's default is 10. Each step doubles the work, and this cost takes about a second. */
+/**
+ * The highest cost of a bcrypt hash that is accepted, which takes about a second. etcd's default is 10; each step doubles the
+ * work.
+ */
 const bcryptCostMax = 14
 
 /** Returns undefined for anything but a bcrypt hash, and for one that takes too long to check. */
@@ -87,7 +92,7 @@ export function credentialsOfHash(hash: string): Credentials | undefined {
 /** Whether two passwords are the same one. A password that is set again counts as another. */
 export function isSamePassword(left: Credentials | undefined, right: Credentials | undefined): boolean {
   if (left === undefined || right === undefined) return left === right
-  // Verifiers that were added later are of the same password.
+  // With a bcrypt hash, only that is compared: verifiers that were added to it later are of the same password.
   if (left.bcrypt !== undefined || right.bcrypt !== undefined) return left.bcrypt === right.bcrypt
   return (
     isSameKey(left.scramSha256?.storedKey, right.scramSha256?.storedKey) &&
@@ -158,7 +163,7 @@ function toBase64(bytes: Uint8Array): string {
   return btoa(latin1FromBytes(bytes))
 }
 
-/** The error does not quote the text, which is a secret. */
+/** Decodes base64. Its error does not quote the text, which is a secret. */
 function fromBase64(text: unknown): Uint8Array {
   if (
     typeof text === 'string' &&

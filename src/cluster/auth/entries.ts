@@ -28,7 +28,7 @@ export interface UserEntry {
   readonly roles: readonly string[]
   /** Undefined for a user without a password, who has a certificate. */
   readonly credentials: Credentials | undefined
-  /** Missing for a user whose roles say it all. A user that has rules keeps them. */
+  /** The user's ACL rules for Redis. Missing if the roles alone decide. Once a user has rules, it keeps them. */
   readonly redis?: RedisRules
 }
 
@@ -62,7 +62,7 @@ export function encodeAccess(
 
 export function decodeUser(value: Uint8Array): UserEntry | undefined {
   const json = parse(value) ?? {}
-  // Beside `roles`, rules are left over: an older build has taken the user for missing, and has created another.
+  // If an entry has `roles`, any Redis rules in it are stale: an older build could not read that user, and has created a new one.
   if (json.roles !== undefined) return userOf(json.roles, json.credentials)
   const [user, redis] = [userOf(json.grantedRoles, json.credentials), redisRulesFromJson(json.redis)]
   return user && redis && { ...user, redis }
@@ -79,7 +79,7 @@ export function encodeUser(user: UserEntry, before: Uint8Array | undefined): Uin
   })
 }
 
-/** The user with a password that replaces all that it had. */
+/** Returns the user with `credentials` as the only password. It also removes the further passwords and `nopass` of Redis. */
 export function withOnlyPassword(
   { roles, redis }: UserEntry,
   credentials: Credentials | undefined,

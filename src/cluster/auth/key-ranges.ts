@@ -24,7 +24,7 @@ export class KeyRanges {
     return this.covers(everything)
   }
 
-  /** Whether all keys of the interval are in these ranges. Its first key has to be, even if it ends before that. */
+  /** Whether all keys of the interval are in these ranges. An empty interval still needs its first key to be. */
   covers({ key, rangeEnd }: KeyInterval): boolean {
     const span = this.#lastSpanFrom(key)
     if (span === undefined) return false

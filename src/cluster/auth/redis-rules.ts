@@ -2,11 +2,13 @@
 
 export interface RedisRules {
   readonly isOn: boolean
-  /** Every password is right. */
+  /** Whether every password is accepted (`nopass`). */
   readonly isNopass: boolean
   /** The SHA-256 of each password besides that of the user's credentials, in hex. */
   readonly hashes: readonly string[]
-  /** One of them must allow all of a request. The first also has the keys and channels of the user's roles. */
+  /**
+   * A request is allowed if one selector allows all of it. The first selector also has the keys and channels of the user's roles.
+   */
   readonly selectors: readonly [RedisSelector, ...RedisSelector[]]
 }
 
@@ -23,7 +25,7 @@ export interface RedisKeyRule {
   readonly pattern: string
 }
 
-/** Undefined if they are malformed, or have a field of a later build: that may forbid something. */
+/** Returns the rules, or undefined if they are malformed or have a field of a later build, which might forbid something. */
 export function redisRulesFromJson(json: unknown): RedisRules | undefined {
   return isRules(json) ? (json as RedisRules) : undefined
 }

@@ -2,7 +2,10 @@ import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { ProviderTokens } from './provider-tokens.ts'
 
-/** A token also ends with its key, or by a jump of the wall clock. No timer knows when, so it is checked this often. */
+/**
+ * The longest time between two checks. A token can also become invalid when its key is withdrawn or the wall clock jumps, which
+ * no timer can foresee.
+ */
 const checkIntervalMsMax = 10_000
 
 /** Calls `ended` once, from a timer, when a token is no longer valid. For clients that only listen, and send no request. */

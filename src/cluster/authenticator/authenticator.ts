@@ -20,7 +20,9 @@ import { readWebToken, signWebToken, type WebTokenClaims, type WebTokenKeys } fr
 const knownTokensMax = 10_000
 const bcryptBytes = 72
 
-/** The input that the claim `login` of a JSON Web Token signs. No token of a member has this content. */
+/**
+ * The text whose signature is the claim `login` of a JSON Web Token. It differs from all that a member signs for its own tokens.
+ */
 const loginContent = 'login'
 
 export interface AuthenticatorOptions {
@@ -74,7 +76,7 @@ class NodeAuthenticator implements Authenticator {
   readonly provider: ProviderTokens | undefined
   readonly #options: AuthenticatorOptions
   readonly #passwords: Passwords
-  /** The oldest token comes first. */
+  /** The cache of valid tokens, oldest first. */
   readonly #known = new Map<string, KnownToken>()
   /** The bcrypt hashes to which verifiers are being added. */
   readonly #converted = new Set<string>()
@@ -99,7 +101,7 @@ class NodeAuthenticator implements Authenticator {
     return isRight
   }
 
-  /** The client does not wait for it. If it fails, the next login retries. */
+  /** Adds verifiers to the user's bcrypt hash in the background. If that fails, the next login tries again. */
   #addVerifiers({ user, password }: PasswordLogin, bcrypt: string): void {
     if (this.#converted.has(bcrypt)) return
     this.#converted.add(bcrypt)
@@ -134,7 +136,8 @@ class NodeAuthenticator implements Authenticator {
     if (tokens === 'none' || tokens.signKey === undefined)
       throw new QuorateError('auth-failed', 'this member issues no tokens')
     const { signKey } = tokens
-    // Another program that reads the token may not know `login`, so it must not be issued after a change.
+    // No token is issued if the password has changed since it was verified: another program that reads the token may ignore
+    // `login`.
     if (!isEqual(keysOf(users.user(user)?.credentials ?? {}), keysOf(credentials)))
       throw new QuorateError('auth-failed', 'the password has changed')
     const exp = seconds + Math.ceil(tokenTtlMs / 1_000)
@@ -146,7 +149,7 @@ class NodeAuthenticator implements Authenticator {
     if (this.provider?.owns(token) === true) return this.provider.userOf(token)
     const nowMs = this.#options.time.monotonicMs()
     const known = this.#knownToken(token, nowMs)
-    // Members have tokens of the same kind for their own clients, also when those of users are JSON Web Tokens.
+    // Use extends only the tokens that members sign. Their own clients have such tokens even when users get JSON Web Tokens.
     if (this.#options.tokens === 'own' || known.user === memberUser)
       known.expiryMs = nowMs + this.#options.tokenTtlMs
     return known.user
@@ -158,7 +161,7 @@ class NodeAuthenticator implements Authenticator {
     return this.#knownToken(token, nowMs).expiryMs - nowMs
   }
 
-  /** Error: `auth-token-invalid`. */
+  /** Returns what is known of a valid token, and verifies it again if the users have changed. Error: `auth-token-invalid`. */
   #knownToken(token: string, nowMs: number): KnownToken {
     const { users } = this.#options
     let known = this.#known.get(token)
@@ -185,7 +188,7 @@ class NodeAuthenticator implements Authenticator {
     this.#known.set(token, known)
   }
 
-  /** `known`: the cached result of an earlier verification. */
+  /** Verifies a token, and returns undefined if it is invalid. `known` is the cached result of an earlier verification. */
   #verify(token: string, nowMs: number, known: KnownToken | undefined): KnownToken | undefined {
     const { users, time, tokens, tokenTtlMs } = this.#options
     const { version } = users
@@ -240,8 +243,8 @@ class NodeAuthenticator implements Authenticator {
 }
 
 /**
- * Whether no other password has the same hash in bcrypt, which uses 72 bytes and repeats shorter ones with a zero between them.
- * Verifiers of one of the others would lock the user out.
+ * Whether no other password has the same hash in bcrypt, which uses only 72 bytes and repeats a shorter password with a zero byte
+ * between the copies. Verifiers that were made from such another password would lock the user out.
  */
 function isUnique(password: string): boolean {
   return Buffer.byteLength(password) <= bcryptBytes && !password.includes('\0')
@@ -253,8 +256,8 @@ function isMember(user: string, credentials: Credentials): boolean {
 }
 
 /**
- * Differs for any two passwords, and for any two users, because their salts differ. It stays the same when verifiers are added to
- * a bcrypt hash.
+ * Returns bytes that identify a password. They differ for any two passwords, and for any two users, because their salts differ.
+ * They stay the same when verifiers are added to a bcrypt hash.
  */
 function keysOf({ bcrypt, scramSha256, scramSha512 }: Credentials): Uint8Array {
   if (bcrypt !== undefined) return Buffer.from(bcrypt)

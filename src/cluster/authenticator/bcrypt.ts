@@ -2,8 +2,8 @@ import type { Worker } from 'node:worker_threads'
 import { QuorateError } from '../../base/util/index.ts'
 
 /**
- * Makes and checks bcrypt hashes, which etcd stores. The library is JavaScript and takes a tenth of a second or more.
- * So it runs in a thread of its own, which ends with the work: each password needs it about once.
+ * The code of the thread that makes and checks bcrypt hashes, which etcd stores. The library is JavaScript and takes a tenth of a
+ * second or more, so it needs a thread. The thread ends with its task, because each password needs it only about once.
  */
 const worker = `
 const { parentPort, workerData } = require('node:worker_threads')
@@ -12,12 +12,12 @@ const { password, hash, cost } = workerData
 parentPort.postMessage(hash === undefined ? hashSync(password, cost) : compareSync(password, hash))
 `
 
-/** Error `overloaded`: this machine cannot start the thread. */
+/** Whether the password has this bcrypt hash. Error `overloaded`: this machine cannot start the thread. */
 export async function verifyHash(hash: string, password: string): Promise<boolean> {
   return (await runInThread({ password, hash })) === true
 }
 
-/** Error `overloaded`: this machine cannot start the thread. */
+/** Returns a bcrypt hash of the password. Error `overloaded`: this machine cannot start the thread. */
 export async function createHash(password: string, cost: number): Promise<string> {
   return String(await runInThread({ password, cost }))
 }

@@ -5,18 +5,23 @@ import type { Credentials, ScramMechanism, ScramVerifier } from '../auth/index.t
 import { createHash, verifyHash } from './bcrypt.ts'
 import { isEqual, saltPassword, scramVerifier } from './scram.ts'
 
-/** SCRAM's functions run in Node's thread pool, which also writes the log, and has four threads by default. */
+/**
+ * The most SCRAM computations that may wait. They run one at a time, because Node's thread pool also writes the log, and has only
+ * four threads by default.
+ */
 const waitingMax = 200
 /** Limit of queued bcrypt iterations: 128 checks at the usual cost of 10, which take about ten seconds. */
 const waitingIterationsMax = 2 ** 17
-/** The usual cost of etcd. Its hashes are harder to guess than the verifiers beside them. */
+/** The cost of new bcrypt hashes, which is etcd's default. Such a hash is harder to crack than the SCRAM verifiers beside it. */
 const newHashCost = 10
-/** About a second of work. A client that adds many users at once must not wait for longer. */
+/**
+ * The most new bcrypt hashes that may wait, about a second of work. A client that adds many users at once must not wait longer.
+ */
 const newHashesMax = 8
 const refusal = 'too many passwords are waiting to be checked'
 const saltBytes = 16
 
-/** Hashes and checks passwords, one at a time for each function. */
+/** Hashes and checks passwords. SCRAM, bcrypt checks and new bcrypt hashes each have a queue that runs one task at a time. */
 export class Passwords {
   readonly #iterations: number
   readonly #scram = new WorkQueue(waitingMax, refusal)
@@ -46,7 +51,7 @@ export class Passwords {
     }
   }
 
-  /** Without credentials, it compares with a verifier that no password has. */
+  /** Whether the password is right. Without credentials, it does the same work and returns false, so the time reveals nothing. */
   async verify(credentials: Credentials | undefined, password: string): Promise<boolean> {
     const { bcrypt, scramSha256, scramSha512 } = credentials ?? {}
     const known = scramSha256 ?? scramSha512

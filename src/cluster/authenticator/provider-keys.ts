@@ -20,20 +20,23 @@ export interface PublishedKey {
   readonly key_ops?: unknown
 }
 
-/** The object stays the same while its content does. */
+/** The keys of the provider. The object is replaced only when its content changes. */
 export interface KeySet {
   readonly keys: readonly PublishedKey[]
 }
 
-/** A key that the provider has withdrawn is accepted for at most this time, and its outage stays unnoticed as long. */
+/**
+ * The interval between two fetches. A key that the provider has withdrawn is accepted for at most this long, and an outage of the
+ * provider stays unnoticed as long.
+ */
 const refreshMs = 60_000
-/** Anybody can cause a fetch with an invented key id. */
+/** The least time between two fetches, because anybody can cause one with an invented key id. */
 const pauseMs = 3_000
 const retryMs = 10_000
 const fetchMsMax = 5_000
 const documentBytesMax = 1024 * 1024
 
-/** Keys that come over plain HTTP could be anybody's. */
+/** Whether keys may be fetched from this URL: HTTPS, or HTTP on loopback. Keys that come over plain HTTP could be anybody's. */
 export function isSafeUrl(text: string): boolean {
   const { protocol, hostname = '', username, password } = URL.parse(text) ?? {}
   if (username !== '' || password !== '') return false
@@ -50,7 +53,7 @@ export class ProviderKeys {
   problem: string | undefined
   readonly #options: ProviderKeysOptions
   readonly #stopping = new AbortController()
-  /** Of the next fetch. Undefined while one runs. */
+  /** The timer for the next fetch. Undefined while one runs. */
   #timer: Timer | undefined
   #fetchedMs = Number.NEGATIVE_INFINITY
   #fetched = Promise.withResolvers<void>()
@@ -134,7 +137,7 @@ async function fetchKeySet(
 /** Reads the file for each fetch, because Kubernetes replaces the token before it expires. */
 async function readToken(path: string, signal: AbortSignal): Promise<string> {
   const token = (await readFile(path, { encoding: 'utf8', signal })).trim()
-  // The error of `fetch` for such a header would put the content of the file into the log.
+  // This is checked here, because the error of `fetch` for an invalid header would put the content of the file into the log.
   if (!/^[!-~]+$/.test(token)) throw new Error(`${path} must hold one token and nothing else`)
   return token
 }
@@ -158,7 +161,7 @@ async function fetchJson(
   return Object(JSON.parse(new TextDecoder().decode(Buffer.concat(chunks))))
 }
 
-/** The message of `fetch` is only "fetch failed". */
+/** Returns the message of an error's cause, because that of `fetch` itself is only "fetch failed". */
 function causeOf(error: unknown): string {
   return (error instanceof Error && error.cause !== undefined && messageOf(error.cause)) || messageOf(error)
 }

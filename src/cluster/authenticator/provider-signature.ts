@@ -4,7 +4,7 @@ import { messageOf } from '../../base/util/index.ts'
 import type { PublishedKey } from './provider-keys.ts'
 import { decodePart, isSigned, webTokenMethods } from './web-tokens.ts'
 
-/** The `kty` of a JSON Web Key. A published key is no secret, so the methods with a shared secret are missing. */
+/** The `kty` of a JSON Web Key for each key type of Node. `secret` is missing, because a published key is no secret. */
 const keyTypes: ReadonlyMap<string, string> = new Map([
   ['rsa', 'RSA'],
   ['ec', 'EC'],
@@ -18,12 +18,12 @@ const curves: ReadonlyMap<string, readonly string[]> = new Map([
   ['EdDSA', ['Ed25519', 'Ed448']],
   ['Ed25519', ['Ed25519']],
 ])
-/** Each costs the check of a signature, which a client without a login can cause. */
+/** The most keys that are tried for one token. Each costs the check of a signature, which a client without a login can cause. */
 const triedKeysMax = 8
-/** Some providers pad the parts, although RFC 7515 does not. */
+/** Matches the three parts of a token. It allows padding, which some providers add although RFC 7515 has none. */
 const tokenForm = /^(([\w-]+={0,2})\.[\w-]+={0,2})\.([\w-]+={0,2})$/
 
-/** Undefined if the signature is valid. `keys` are those with the token's key id, which several may share. */
+/** Returns why the signature is invalid, or undefined. `keys` are those with the token's key id, which several may share. */
 export function signatureProblem(token: string, keys: readonly PublishedKey[]): string | undefined {
   const [, signed, header = '', signature = ''] = tokenForm.exec(token) ?? []
   if (signed === undefined) return 'it does not consist of three parts in base64url'
@@ -54,7 +54,7 @@ function isOnCurve({ crv = '' }: PublishedKey, alg: string): boolean {
   return curves.get(alg)?.includes(crv) ?? true
 }
 
-/** RFC 7517, sections 4.2 and 4.3. */
+/** Whether the key is meant for verifying signatures (RFC 7517, sections 4.2 and 4.3). */
 function mayVerify({ use, key_ops: operations }: PublishedKey): boolean {
   return (use || 'sig') === 'sig' && (!Array.isArray(operations) || operations.includes('verify'))
 }

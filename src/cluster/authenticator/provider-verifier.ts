@@ -7,7 +7,7 @@ import { decodePart } from './web-tokens.ts'
 
 export interface ProviderSettings {
   readonly issuer: string
-  /** A token must be for one of them. */
+  /** The accepted audiences. A token must be for one of them. */
   readonly audiences: readonly string[]
   readonly userClaims: readonly string[]
   /** For `ProviderKeys`. */
@@ -25,15 +25,15 @@ type Claims = Readonly<Record<string, unknown>>
 interface Verified {
   readonly user: string
   readonly expiryMs: number
-  /** It holds for these keys and this version of the users. */
+  /** The result is valid only for these keys and this version of the users. */
   readonly keys: KeySet
   readonly version: number
 }
 
-/** The longest argument that a Redis client may send before its login. */
+/** The longest token. It equals the longest argument that a Redis client may send before its login. */
 const tokenLengthMax = 16 * 1024
 const cachedLengthMax = 8 * 1024 * 1024
-/** For `nbf`, because the provider's clock may be ahead. The expiry gets no allowance. */
+/** The allowance for the claim `nbf`, because the provider's clock may be ahead. The expiry gets no allowance. */
 const clockSkewSeconds = 60
 const causeLengthMax = 300
 /** Google also issues tokens whose issuer lacks the scheme. */
@@ -42,15 +42,15 @@ const issuerAliases: ReadonlyMap<string, string> = new Map([
 ])
 /** A header `typ` that names another purpose than access, such as `logout+jwt` and `secevent+jwt` (RFC 8725, section 3.11). */
 const otherType = /(?<!\bat)\+jwt$/i
-/** Keycloak names the purpose in the claim `typ`. That of its access tokens is Bearer. */
+/** Keycloak's values of the claim `typ` for tokens that are not for access. Its access tokens have Bearer. */
 const otherKeycloakTypes: readonly unknown[] = ['ID', 'Serialized-ID', 'Refresh', 'Offline', 'Logout']
-/** It marks a logout token, whose header `typ` is optional (OpenID Connect Back-Channel Logout). */
+/** The event that marks a logout token, whose header `typ` is optional (OpenID Connect Back-Channel Logout). */
 const logoutEvent = 'http://schemas.openid.net/event/backchannel-logout'
 
 /** Verifies JSON Web Tokens with the provider's published keys, so a request never waits for the provider. */
 export class ProviderVerifier implements ProviderTokens {
   readonly #options: ProviderVerifierOptions
-  /** The oldest comes first. */
+  /** The verified tokens, oldest first. */
   readonly #cache = new Map<string, Verified>()
   #cachedLength = 0
 
@@ -58,7 +58,10 @@ export class ProviderVerifier implements ProviderTokens {
     this.#options = options
   }
 
-  /** The second part of a member's own token is a number, and a token in etcd's format has a revision. */
+  /**
+   * Tells a provider's token from ours: the second part of a member's own token is a number, and a JSON Web Token in etcd's
+   * format has the claim `revision`.
+   */
   owns(token: string): boolean {
     if (this.#cache.has(token)) return true
     const [, payload = ''] = token.split('.', 2)
@@ -134,7 +137,10 @@ export class ProviderVerifier implements ProviderTokens {
     return claims
   }
 
-  /** Those with its key id. None if a fetch may bring them. It refuses a token that no key could help. */
+  /**
+   * Returns the keys with the token's key id. Empty if it is unknown, so that a fetch may help. Throws for a token that no key
+   * could make valid.
+   */
   #keysOf(token: string): PublishedKey[] {
     const { issuer, keys } = this.#options
     if (token.length > tokenLengthMax) throw refused(`it has more than ${tokenLengthMax} characters`)
@@ -160,7 +166,7 @@ export class ProviderVerifier implements ProviderTokens {
   }
 }
 
-/** The provider signs it with the same keys, and for the same audience and subject. */
+/** Whether it is a logout token. The provider signs those with the same keys, and for the same audience and subject. */
 function isLogoutToken({ events }: Claims): boolean {
   return typeof events === 'object' && events !== null && logoutEvent in events
 }
@@ -172,7 +178,10 @@ function otherTypeOf(token: string, claims: Claims): string | undefined {
   return otherKeycloakTypes.includes(claims.typ) ? String(claims.typ) : undefined
 }
 
-/** Entra ID leaves out the groups of a person who has more than 200, and names that claim in `_claim_names`. */
+/**
+ * Returns a hint for the error text if the provider has left out a claim that names users. Entra ID does so with the groups of a
+ * person who has more than 200, and lists that claim in `_claim_names`.
+ */
 function noteOnOmitted(claims: Claims, userClaims: readonly string[]): string {
   const omitted = userClaims.find((name) => Object.hasOwn(Object(claims._claim_names), name))
   return omitted === undefined
@@ -180,7 +189,10 @@ function noteOnOmitted(claims: Claims, userClaims: readonly string[]): string {
     : `the provider has left out the claim ${omitted}, as it does with too many values, and `
 }
 
-/** The cause can quote the token's claims, and goes into replies and logs. */
+/**
+ * Returns the error for a refused token. The cause is shortened and made printable, because it can quote the token's claims, and
+ * goes into replies and logs.
+ */
 function refused(cause: string): QuorateError {
   const text = cause.slice(0, causeLengthMax).replace(/[^ -~]/g, '?')
   return new QuorateError('auth-token-invalid', `the token is refused: ${text}`)

@@ -13,7 +13,7 @@ const algorithms = {
 
 const derive = promisify(pbkdf2)
 
-/** Takes milliseconds in the thread pool. */
+/** Computes SCRAM's SaltedPassword, which takes milliseconds in the thread pool. */
 export async function saltPassword(
   mechanism: ScramMechanism,
   password: string,
@@ -60,12 +60,12 @@ export function verifyScram(
     : undefined
 }
 
-/** Takes the same time wherever the bytes differ. */
+/** Compares in constant time, wherever the bytes differ. */
 export function isEqual(left: Uint8Array, right: Uint8Array): boolean {
   return left.length === right.length && timingSafeEqual(left, right)
 }
 
-/** Both have the same length. */
+/** Returns the XOR of two arrays of the same length. */
 function xor(left: Uint8Array, right: Uint8Array): Uint8Array {
   return left.map((byte, i) => byte ^ (right[i] as number))
 }

@@ -9,7 +9,7 @@ export interface WebTokenMethod {
   readonly keyType: 'secret' | 'rsa' | 'ec' | 'ed25519'
   /** The curve of an `ec` key in OpenSSL. */
   readonly curve?: string
-  /** Undefined: the method includes a hash. */
+  /** The name of the hash in Node. Undefined if the method has its own, as EdDSA does. */
   readonly hash: string | undefined
   readonly options?: object
 }
@@ -46,9 +46,9 @@ export interface WebTokenClaims {
   readonly username: string
   /** The revision of the users at which the token was issued. */
   readonly revision: number
-  /** Tells whether the user still has the same password. Only tokens of this program have it. */
+  /** A signature by which a member can tell whether the user still has the same password. Only tokens of this program have it. */
   readonly login?: string | undefined
-  /** Seconds since 1970. Undefined: the token never expires. */
+  /** The expiry, in seconds since 1970. Undefined: the token never expires. */
   readonly exp?: number | undefined
   readonly nbf?: number | undefined
 }
@@ -67,7 +67,7 @@ export function readWebToken({ method, verifyKey }: WebTokenKeys, token: string)
   const { alg, crit } = decodePart(header) ?? {}
   // The method comes from the configuration. A token must not choose it.
   if (others.length > 0 || alg !== method.name) return undefined
-  // It lists extensions that the reader must understand, and this one knows none (RFC 7515, section 4.1.11).
+  // `crit` lists extensions that the reader must understand, and this reader knows none (RFC 7515, section 4.1.11).
   if (crit !== undefined) return undefined
   const signed = Buffer.from(`${header}.${payload}`)
   if (!isSigned(method, verifyKey, signed, Buffer.from(signature, 'base64url'))) return undefined
@@ -106,7 +106,7 @@ function encode(value: object): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url')
 }
 
-/** The header or the payload, unverified. */
+/** Decodes the header or the payload of a token without verifying it. Undefined unless it is a JSON object. */
 export function decodePart(part: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString())

@@ -5,7 +5,7 @@ import type { CatalogChange, CatalogEntry, CatalogReads, ConfirmedCatalog } from
 
 export interface CommitOptions {
   readonly timeoutMs: number
-  /** The version of users and permissions at which the change was checked. A change of them must have one. */
+  /** The version of users and permissions at which the change was checked. A change of users or permissions must give it. */
   readonly accessVersion?: number | undefined
   /** For a change that a client has asked for. */
   readonly guard?: WriteGuard | undefined
@@ -19,7 +19,7 @@ export interface CatalogLog {
 }
 
 export interface CatalogPlan<T> extends Pick<CommitOptions, 'accessVersion'> {
-  /** Each names the version of the entry on which it depends. */
+  /** The changes, each with the version of the entry on which it depends. */
   readonly changes: readonly CatalogChange[]
   readonly value: T
 }

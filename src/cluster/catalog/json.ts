@@ -10,12 +10,12 @@ export function objectOf(value: Uint8Array | undefined): Readonly<Record<string,
   }
 }
 
-/** `String` would throw for an object with a field `toString`. */
+/** Returns a string as it is, and anything else as empty. `String` would throw for an object with a field `toString`. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-/** Never NaN. */
+/** Returns a safe integer as it is, and anything else as 0. */
 export function countOf(value: unknown): number {
   return Number.isSafeInteger(value) ? (value as number) : 0
 }

@@ -17,24 +17,24 @@ export interface ControllerOptions extends Pick<PlacementServices, 'placements' 
   readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
-  /** Errors: those of an RPC. */
+  /** Fetches the report of a node. Errors: those of an RPC. */
   askForReport(id: NodeId): Promise<NodeReport>
 }
 
 /** A round goes on without the nodes that have not reported by then. */
 const reportWaitMs = 300
 const commitTimeoutMs = 5_000
-/** One conflict fails a whole commit. The next round writes the rest. */
+/** The most changes in one commit, because one conflict fails all of them. The next round writes the rest. */
 const changesMax = 200
-/** After an operator has cancelled a move. */
+/** How long the planner leaves a group alone after an operator has cancelled its move. */
 const holdMs = 600_000
 
 /** Plans for one term of the leader of group 0. Everything that its successor needs is in the catalog. */
 export class Controller {
   readonly observations: Observations
-  /** Of the last plan. */
+  /** The moves that the last plan had to leave waiting. */
   waiting: readonly WaitingMove[] = []
-  /** Silent nodes whose replicas an operator has given up. It lasts until they report again. */
+  /** Silent nodes whose replicas an operator has given up. A node leaves the set when it reports again. */
   readonly abandoned: Set<NodeId> = new Set()
   readonly #options: ControllerOptions
   readonly #asked = new Set<NodeId>()
@@ -50,12 +50,12 @@ export class Controller {
     this.observations = new Observations(options.time.monotonicMs())
   }
 
-  /** It knows which nodes are silent. */
+  /** Whether the controller has heard enough to know which nodes are silent. */
   get isReady(): boolean {
     return this.#lastingVoters !== undefined && this.observations.isComplete(this.#options.time.monotonicMs())
   }
 
-  /** `leaving`: as if this node were being removed. */
+  /** Returns the cluster as the planner sees it. With `leaving`, as if that node were being removed. */
   situation(leaving?: NodeId): Situation {
     const { time, nodes } = this.#options
     const nowMs = time.monotonicMs()
@@ -68,7 +68,9 @@ export class Controller {
     })
   }
 
-  /** `isCurrent` is false once this node no longer leads in this term. */
+  /**
+   * Gathers the reports, plans and writes the result. `isCurrent` is false once this node does not lead in this term any more.
+   */
   async round(isCurrent: () => boolean): Promise<void> {
     const { node, time, logger } = this.#options
     await this.#gatherReports()
@@ -127,7 +129,10 @@ export class Controller {
     })
   }
 
-  /** A group that has followed the members may be between two of their lists, so it begins with a move from all of them. */
+  /**
+   * Returns the first entries for the groups that still follow the members. Such a group may be between two member lists, so its
+   * entry begins as a move from all members.
+   */
   #adopted(): Change[] {
     const { node, nodes, placements, replicas } = this.#options
     const voters = node.lastingVoters
@@ -139,7 +144,7 @@ export class Controller {
     )
   }
 
-  /** A retired role process goes when its last replica has moved. */
+  /** Removes each retired role process whose last replica has moved away. */
   async #removeRetired(): Promise<void> {
     const { nodes, placements, logger } = this.#options
     const isSpare = (id: NodeId): boolean =>
@@ -197,7 +202,9 @@ export class Controller {
     return [...changes.values()]
   }
 
-  /** Call it in the turn in which the changes were made, because it expects the versions that the entries have now. */
+  /**
+   * Writes the changes to the catalog. Call it in the turn that has made them, because it expects the entries' current versions.
+   */
   async #write(all: readonly Change[]): Promise<void> {
     const { catalog, placements, nodes, logger } = this.#options
     const changes = all.slice(0, changesMax)
@@ -222,7 +229,7 @@ export class Controller {
 
 interface Change {
   readonly next: Placement
-  /** For the log. */
+  /** The event to log for the change. */
   readonly event?: 'move-started' | 'move-ended' | 'move-reversed' | 'split-requested'
   readonly cause?: string
 }

@@ -1,4 +1,4 @@
-// The next values of the entries `replicas/N`.
+// Computes the next value of an entry `replicas/N`.
 import type { NodeId } from '../../base/util/index.ts'
 import type { Placement } from '../placement/index.ts'
 import type { LeaderReport } from './reports.ts'
@@ -20,7 +20,10 @@ export function movedTo(placement: Placement, voters: readonly NodeId[], reason:
   }
 }
 
-/** The entry after what the group's leader has reported. Undefined: it stays. `exists` is false for a removed node. */
+/**
+ * Returns the entry adjusted to what the group's leader has reported, or undefined if it stays. `exists` is false for a removed
+ * node.
+ */
 export function reconciled(
   placement: Placement,
   led: LeaderReport,
@@ -28,7 +31,7 @@ export function reconciled(
 ): Placement | undefined {
   if (!led.isSettled || led.epoch < placement.epoch) return undefined
   const missing = joiningOf(placement, led)
-  // Both happen only when an operator has forced a new cluster: the catalog is older than the group, or the group has shrunk.
+  // Only after an operator has forced a new cluster can the catalog be older than the group, or the group have shrunk.
   const hasShrunk = placement.former === undefined && missing.length > 0 && !missing.some(exists)
   if (led.epoch > placement.epoch || hasShrunk) {
     const former = [...(placement.former ?? placement.voters), ...led.voters, ...led.learners]

@@ -1,4 +1,4 @@
-// What every change of an entry `replicas/N` by the controller keeps, checked before it is written.
+// The invariants of the controller's changes to an entry `replicas/N`. They are checked before each write.
 import { assert, type NodeId } from '../../base/util/index.ts'
 import type { Placement } from '../placement/index.ts'
 import type { LeaderReport } from './reports.ts'

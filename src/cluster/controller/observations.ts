@@ -6,7 +6,10 @@ import type { LeaderReport, NodeReport } from './reports.ts'
 export interface ObservedGroup extends LeaderReport {
   readonly leader: NodeId
   readonly atMs: number
-  /** It follows a rise at once and a fall slowly, so that retention or an emptied queue does not look like free space. */
+  /**
+   * The size of the group. It follows a rise at once and a fall slowly, so that retention or an emptied queue does not look like
+   * free space.
+   */
   readonly bytes: number
   /** Writes a second, averaged. It rises from 0, so that one busy second splits nothing. */
   readonly load: number
@@ -14,7 +17,10 @@ export interface ObservedGroup extends LeaderReport {
 
 /** The time in which a change of the load, or a fall of the bytes, takes two thirds of its effect. */
 const smoothingMs = 30_000
-/** Nodes that start together are planned together, and the halves of a split group are both measured. */
+/**
+ * How long the cluster counts as settling after a node has appeared or a group has split. So nodes that start together are
+ * planned together, and both halves of a split are measured.
+ */
 const settlingMs = 3_000
 
 /** What one leader of group 0 has heard. A new leader begins with nothing, and so restarts every silent time. */
@@ -37,7 +43,7 @@ export class Observations {
     for (const id of ids) if (!this.#nodes.has(id)) this.#nodes.set(id, { atMs: nowMs, report: undefined })
   }
 
-  /** `wanted` are the groups that the node should vote in. */
+  /** Records the report of a node. `wanted` are the groups that the node should vote in. */
   hear(id: NodeId, report: NodeReport, wanted: readonly number[], nowMs: number): void {
     const wasSilent = this.silentMs(id, nowMs) > quietMsMax
     if (wasSilent) this.unsettle(nowMs)
@@ -53,7 +59,7 @@ export class Observations {
     }
   }
 
-  /** The group has split, so its averages no longer hold. */
+  /** Forgets the averages of a group that has split. */
   remeasure(number: number, nowMs: number): void {
     this.#groups.delete(number)
     this.unsettle(nowMs)
@@ -75,7 +81,7 @@ export class Observations {
     )
   }
 
-  /** A node that has never reported is silent from the beginning. */
+  /** Returns how long the node has not reported. One that has never reported counts as silent at once. */
   silentMs(id: NodeId, nowMs: number): number {
     const known = this.#nodes.get(id)
     const sinceMs = nowMs - (known?.atMs ?? nowMs)
@@ -107,7 +113,7 @@ function smoothed(before: ObservedGroup, now: ObservedGroup): ObservedGroup {
   const elapsedMs = now.atMs - before.atMs
   const towards = (from: number, to: number): number => to + (from - to) * Math.exp(-elapsedMs / smoothingMs)
   const bytes = Math.max(now.bytes, towards(before.bytes, now.bytes))
-  // Each replica counts from its own start.
+  // The operations of two leaders cannot be compared, because each replica counts from its own start.
   if (now.term !== before.term || elapsedMs <= 0) return { ...now, bytes, load: before.load }
   const rate = (1_000 * Math.max(0, now.operations - before.operations)) / elapsedMs
   return { ...now, bytes, load: towards(before.load, rate) }

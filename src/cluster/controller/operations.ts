@@ -20,7 +20,7 @@ export interface OperationOptions {
 
 const timeoutMs = 5_000
 
-/** Also activates placement. Errors: `invalid-argument`, `placement-refused`. */
+/** Checks and stores settings, and activates placement. Errors: `invalid-argument`, `placement-refused`. */
 export async function configure(
   { catalog }: OperationOptions,
   situation: Situation,
@@ -37,7 +37,7 @@ export async function configure(
   }))
 }
 
-/** Errors: `member-not-found`, `placement-refused`. */
+/** Begins or undoes the drain of a node. Errors: `member-not-found`, `placement-refused`. */
 export async function setDraining(
   { nodes }: OperationOptions,
   controller: Controller,
@@ -49,13 +49,13 @@ export async function setDraining(
 }
 
 export interface PreparedRemoval {
-  /** The replicas that must move first. */
+  /** The number of replicas that must move before the node can be removed. */
   readonly replicas: number
-  /** The groups that the node had at the check. It says nothing about a group that comes later. */
+  /** The groups that had a replica on the node at the check. The result does not cover a group that gets one later. */
   readonly checked: readonly number[]
 }
 
-/** Error `placement-refused`. */
+/** Checks whether a node can be removed, and begins its drain. Error `placement-refused`. */
 export async function prepareRemoval(
   options: OperationOptions,
   controller: Controller,
@@ -63,7 +63,8 @@ export async function prepareRemoval(
 ): Promise<PreparedRemoval> {
   const { nodes, placements } = options
   const node = nodes.get(id)
-  // The planner would fill an empty node during the rest of its removal. A voter is marked in the member list instead.
+  // An empty data node is marked as draining, or the planner would fill it during the rest of its removal. A voter is marked in
+  // the member list instead.
   const takesReplicas = node?.role === 'data' && node.roles.length > 0 && !node.isDraining
   const groups = (): readonly number[] => placements.groupsOn(...nodes.processesOf(id))
   if (takesReplicas && groups().length === 0) await nodes.setDraining(id, true)
@@ -72,8 +73,9 @@ export async function prepareRemoval(
 }
 
 /**
- * Resolves with the replicas that must move before the node is removed, and begins their drain. Those of a silent node need
- * not: they are repaired as soon as it is gone. Only its moving groups must first show that they can do without it.
+ * Resolves with the number of replicas that must move before the node is removed, and begins their drain. The replicas of a
+ * silent node need not move: they are repaired as soon as it is gone. Only its moving groups must first show that they can do
+ * without it.
  * Error `placement-refused`.
  */
 async function drainForRemoval(
@@ -93,7 +95,8 @@ async function drainForRemoval(
   const isLive = processes.some(({ silentMs }) => silentMs <= quietMsMax)
   const reason = refusalOfDrain(situation, id, true)
   if (reason !== undefined && nodes.get(id)?.role === 'voter') {
-    // The default number of copies falls with the voters. The removal itself then takes the replicas away.
+    // The default number of copies falls with the number of voters, so check again without this one. The removal itself then
+    // takes its replicas away.
     refuse(refusalOfDrain(controller.situation(id), id, true))
     return 0
   }
@@ -107,7 +110,10 @@ function processesIn({ nodes }: Situation, id: NodeId): readonly PlannedNode[] {
   return nodes.filter((node) => node.id === id || node.partOf === id)
 }
 
-/** Counts the moving groups of a silent node that have yet to report. Error `placement-refused`: one may depend on the node. */
+/**
+ * Counts the moving groups of a silent node that have yet to report. Error `placement-refused`: one of them may depend on the
+ * node.
+ */
 function undecidedMoves(
   placements: PlacementTable,
   { observations }: Controller,
@@ -145,7 +151,7 @@ export function abandon(controller: Controller, id: NodeId): void {
   if (processes.length > 0) controller.abandoned.add(id)
 }
 
-/** Error `placement-refused`. */
+/** Moves a group back to the voters that it has. Error `placement-refused`. */
 export async function cancelMove(
   { catalog, placements }: OperationOptions,
   controller: Controller,

@@ -44,18 +44,18 @@ export interface PlacementControlOptions
   readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
-  /** This node has joined, so its group 0 is not the core. */
+  /** Whether this node has joined without a vote, so that its group 0 is not the core. */
   readonly isDataMember: boolean
-  /** Those of this node. `replicas` activates placement; the others wait until it is active. */
+  /** The settings from this node's flags. `replicas` activates placement; the others wait until it is active. */
   readonly flags: SettingChanges
-  /** Undefined until the node serves. */
+  /** Whether this node listens for Kafka clients. Undefined until the node serves. */
   hasKafkaListener(): boolean | undefined
   spareSpace(): Promise<SpareSpace>
   /** The nodes that have a share of the always-writable Redis data, which moves by rules of its own. */
   slotHolders(): readonly NodeId[]
 }
 
-/** As JSON. The response is JSON too. */
+/** A request to the controller. It is sent as JSON, and so is the response. */
 type Request =
   | { readonly kind: 'view' }
   | { readonly kind: 'configure'; readonly source: 'flags' | 'set'; readonly changes: SettingChanges }
@@ -65,7 +65,7 @@ type Request =
 
 const roundMs = 1_000
 const reportTimeoutMs = 3_000
-/** A new controller needs up to five seconds to know which nodes are silent. */
+/** The timeout of a request to the controller. A new controller needs up to five seconds to know which nodes are silent. */
 const callTimeoutMs = 10_000
 const viewTimeoutMs = 1_500
 const retryMs = 100
@@ -80,7 +80,10 @@ const retriedCodes = [
   'outcome-unknown',
 ] as const
 
-/** Placement as every node takes part in it: it reports, passes requests to the controller, and runs that while it leads. */
+/**
+ * The part of placement that runs on every node. It sends reports, passes requests to the controller, and runs the controller
+ * while this node leads group 0.
+ */
 export class PlacementControl {
   readonly #options: PlacementControlOptions
   readonly #stopListening: () => void
@@ -105,7 +108,7 @@ export class PlacementControl {
     this.#follow()
   }
 
-  /** The node has an up-to-date catalog, and may tell its flags. */
+  /** Call it when the node has an up-to-date catalog. It then sends its flags to the controller. */
   start(): void {
     this.#flags = 'due'
     this.#follow()
@@ -145,14 +148,14 @@ export class PlacementControl {
     await catalog.confirm(callTimeoutMs)
   }
 
-  /** What this node knows without asking. It is measured only on the leader of group 0. */
+  /** Returns the view that this node has without asking. It has measurements only on the leader of group 0. */
   localView(): PlacementView {
     const controller = this.#controller()
     const view = this.#view(controller?.isReady === true ? controller : undefined)
     return view.isActive ? view : withUnplacedGroups(view, this.#options)
   }
 
-  /** It never fails: without the controller, it has what this node knows. */
+  /** Returns the controller's view. It never fails: without the controller, it returns what this node knows. */
   async view(): Promise<PlacementView> {
     if (!this.#options.placements.isActive) return this.localView()
     try {
@@ -164,7 +167,7 @@ export class PlacementControl {
   }
 
   /**
-   * Also activates placement. Errors, like those of the next methods: `placement-refused`, `invalid-argument`,
+   * Changes settings, and activates placement. Errors, also of the next methods: `placement-refused`, `invalid-argument`,
    * `outcome-unknown`.
    */
   async configure(changes: SettingChanges): Promise<void> {
@@ -187,8 +190,8 @@ export class PlacementControl {
   }
 
   /**
-   * Resolves when the node may be removed. If its drain takes longer, it goes on after the error `placement-refused`. The result
-   * is for `NodeTable.remove`: it throws the same error if the node has got a replica since.
+   * Resolves when the node may be removed. If its drain takes longer than `timeoutMs`, the error is `placement-refused`, and the
+   * drain goes on. The result is a check for `NodeTable.remove`, which throws the same error if the node has got a replica since.
    */
   async beforeRemoval(id: NodeId, timeoutMs: number): Promise<() => void> {
     const checked = new Set(await this.#awaitDrain(id, timeoutMs))
@@ -234,7 +237,9 @@ export class PlacementControl {
     if (this.#ticker === undefined && !isDataMember) this.#schedule(0)
   }
 
-  /** A refusal may end, as when more nodes have joined, so it tries until the flags are stored. */
+  /**
+   * Sends this node's flags until the controller has stored them. A refusal can be temporary, as when more nodes must join first.
+   */
   #sendFlags(lastCause: string): void {
     const { flags, time, logger, node } = this.#options
     this.#ask({ kind: 'configure', source: 'flags', changes: flags }).catch((error: unknown) => {
@@ -259,7 +264,7 @@ export class PlacementControl {
     })
   }
 
-  /** Undefined unless this node leads the core, and placement is active. */
+  /** Returns the controller of this term. Undefined unless this node leads the core, and placement is active. */
   #controller(): Controller | undefined {
     const { node, placements, rpc } = this.#options
     const { term, nodeId } = node.group
@@ -280,11 +285,14 @@ export class PlacementControl {
     return !this.#isStopped && !this.#options.isDataMember && this.#options.node.group.isSettledLeader
   }
 
-  /** The request is `u64 controller | varint term`. A node that does not serve yet counts as silent. */
+  /**
+   * Responds to the controller's request for a report, `u64 controller | varint term`. A node that does not serve yet refuses,
+   * and so counts as silent.
+   */
   async #report(request: ByteReader): Promise<Uint8Array> {
     const { replicas, spareSpace } = this.#options
     const asker = { id: request.u64(), term: request.varint() }
-    // After a forced new cluster, the terms may be lower.
+    // A removed controller is replaced whatever its term, because after a forced new cluster the terms may be lower.
     if (asker.term >= this.#asker.term || this.#options.nodes.get(this.#asker.id) === undefined)
       this.#asker = asker
     const hasKafkaListener = this.#options.hasKafkaListener()
@@ -314,7 +322,7 @@ export class PlacementControl {
     return encodeReport({ ...space, hasKafkaListener, replicas: reports })
   }
 
-  /** Every request may be repeated, so it is sent until a controller responds. */
+  /** Sends a request until a controller responds. Every request is safe to repeat. */
   async #ask(request: Request, timeoutMs = callTimeoutMs): Promise<Readonly<Record<string, unknown>>> {
     const { rpc, time, node, isDataMember } = this.#options
     const bytes = requestOf(rpcKinds.controller, utf8Encode(JSON.stringify(request)))
@@ -377,13 +385,16 @@ export class PlacementControl {
     return controller?.isReady === true ? controller.situation() : this.#localSituation()
   }
 
-  /** Unlike `Liveness.offline`, also if that is most of them: the operator needs to see it. */
+  /**
+   * Returns the nodes that this one cannot reach. Unlike `Liveness.offline`, it does so even if they are the majority, because
+   * the operator needs to see that.
+   */
   #unreachable(): ReadonlySet<NodeId> {
     const { nodes, node } = this.#options
     return new Set(nodes.listed.filter((id) => node.unreachableMs(id) > quietMsMax))
   }
 
-  /** Without reports, a node is silent if this one has no connection to it. */
+  /** Returns the situation without reports. A node then counts as silent if this one has no connection to it. */
   #localSituation(offline = this.#options.liveness.offline(this.#options.nodes.listed)): Situation {
     const { nodes, node, isDataMember } = this.#options
     const lasting = isDataMember ? undefined : node.lastingVoters

@@ -23,15 +23,15 @@ export interface ReplicaReport {
 
 export interface LeaderReport {
   readonly term: number
-  /** Since the replica started. */
+  /** The number of writes since the replica started. */
   readonly operations: number
   readonly units: number
   readonly dutyPercent: number
-  /** The newest configuration. */
+  /** The epoch of the newest configuration. The next three fields describe that configuration too. */
   readonly epoch: number
   readonly voters: readonly NodeId[]
   readonly learners: readonly NodeId[]
-  /** It is committed, and not joint. */
+  /** Whether the configuration is committed, and not joint. */
   readonly isSettled: boolean
 }
 

@@ -26,7 +26,7 @@ const defaults: PlacementSettings = {
   isPaused: false,
 }
 
-/** The flag of each number, and its range. */
+/** For each numeric setting: its flag, its minimum and maximum, and that range in words. */
 const ranges = {
   replicas: ['replicas', 0, 9, 'from 1 to 9, or 0 for the default'],
   repairAfterMs: ['repair-after', 10_000, Number.MAX_SAFE_INTEGER, 'at least 10s'],
@@ -35,13 +35,16 @@ const ranges = {
   splitLoad: ['split-writes', 10, Number.MAX_SAFE_INTEGER, 'at least 10'],
 } as const
 
-/** What an operator has set by a call wins over the flags, which are those of the node that started last with them. */
+/**
+ * Returns the current settings. Values that an operator has set by a call win over flags. The flags are those of the last node
+ * that started with them.
+ */
 export function settingsIn(catalog: CatalogReads): PlacementSettings {
   const json = objectOf(catalog.get(settingsName)?.value)
   return { ...defaults, ...validPart(json.flags), ...validPart(json.set) }
 }
 
-/** Empty if the entry has these values. */
+/** Returns the catalog changes that store these settings. Empty if the entry has them already. */
 export function settingChanges(
   catalog: CatalogReads,
   source: 'flags' | 'set',
@@ -68,7 +71,7 @@ export function settingProblem(
   return undefined
 }
 
-/** Error `invalid-argument`. */
+/** Returns the given settings, or throws `invalid-argument` if one is out of its range. */
 export function checkedSettings(changes: SettingChanges): SettingChanges {
   const problem = settingProblem(changes)
   if (problem !== undefined) throw new QuorateError('invalid-argument', `${problem.flag} ${problem.text}`)

@@ -2,10 +2,9 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { LeaderReport } from './reports.ts'
 
 /**
- * Whether a moving group can do without the silent nodes. The catalog cannot say: it has the wanted voters, and the group may
- * have completed a move that was reversed since. Only a leader that has seen the catalog's epoch makes no such change any more.
- *
- * `led` is the report of a leader that still reports. `pending`: its next reports will decide.
+ * Whether a moving group can do without the silent nodes. The catalog cannot say: it has only the wanted voters, and the group
+ * may have completed a move that was reversed since. That is ruled out only when the leader has seen the catalog's epoch.
+ * `led` is the report of a leader that still reports. The result `pending` means that its next reports will decide.
  */
 export function independenceOf(
   epoch: number,

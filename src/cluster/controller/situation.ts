@@ -32,7 +32,7 @@ export interface Situation {
   readonly nodes: readonly PlannedNode[]
   readonly groups: readonly PlannedGroup[]
   readonly settings: PlacementSettings
-  /** Of a group that has no number of its own. */
+  /** By role, the number of copies of a group that has no number of its own. */
   readonly copies: Readonly<Record<GroupRole, Pick<PlannedGroup, 'copies' | 'copiesMax'>>>
 }
 

@@ -16,35 +16,35 @@ export interface PlacementView {
   readonly isActive: boolean
   /** False: the controller did not respond, so bytes, load and progress are 0, and waiting moves are missing. */
   readonly isMeasured: boolean
-  /** `replicas` is 0 for the default. */
+  /** The settings of placement. `replicas` is 0 for the default. */
   readonly settings: PlacementSettings
   readonly nodes: readonly NodeView[]
   readonly groups: readonly GroupView[]
-  /** The running ones first. */
+  /** The running moves, then the waiting ones. */
   readonly moves: readonly MoveView[]
 }
 
 export interface NodeView {
-  /** Sixteen hexadecimal digits. */
+  /** The id, in sixteen hexadecimal digits. */
   readonly id: string
   readonly name: string
-  /** It votes in group 0. */
+  /** Whether the node votes in group 0. */
   readonly isVoter: boolean
   readonly roles: readonly GroupRole[]
   readonly zone: string
   readonly host: string
   readonly isDraining: boolean
-  /** 0 while it reports. */
+  /** How long the node has been silent. 0 while it reports. */
   readonly silentSeconds: number
-  /** With those that a move brings or takes. A drain has ended at 0. */
+  /** The number of its replicas, including those that a move brings or takes. A drain has ended when this is 0. */
   readonly replicas: number
-  /** It has a share of sharded always-writable data, which a drain moves too. */
+  /** Whether the node has a share of the sharded always-writable data, which a drain moves too. */
   readonly hasRedisSlots: boolean
   readonly leaders: number
   readonly bytes: number
   /** Writes a second to its replicas. */
   readonly load: number
-  /** What it may still write to its disk. -1: unknown. */
+  /** The bytes that the node may still write to its disk. -1: unknown. */
   readonly freeBytes: number
   /** Only for a member with role processes, which the figures above include. The main process is first. */
   readonly processes?: readonly ProcessView[]
@@ -58,11 +58,11 @@ export type ProcessView = Pick<
 export interface GroupView {
   readonly number: number
   readonly role: GroupRole
-  /** During a move, those that it will have. */
+  /** The names of the voters. During a move, those that the group will have. */
   readonly voters: readonly string[]
-  /** Empty: none is known. */
+  /** The name of the leader. Empty if none is known. */
   readonly leader: string
-  /** The voters that it should have, and those that vote and run now. */
+  /** The number of voters that the group should have. `liveCopies` counts those that vote and run now. */
   readonly copies: number
   readonly liveCopies: number
   readonly bytes: number
@@ -74,16 +74,16 @@ export interface GroupView {
 
 export interface MoveView {
   readonly group: number
-  /** A move inside a member names its processes, such as `n1/kafka-1`. */
+  /** The members that lose a replica. A move inside a member names its processes, such as `n1/kafka-1`. */
   readonly from: readonly string[]
-  /** Empty if the group only loses a replica, or no target is found. */
+  /** The members that get a replica. Empty if the group only loses one, or no target is found. */
   readonly to: readonly string[]
-  /** Such as repair, copies, spread, drain, disk, balance or cancelled. */
+  /** Why the group moves, such as repair, copies, spread, drain, disk, balance or cancelled. */
   readonly reason: string
   readonly isRunning: boolean
   readonly bytes: number
   readonly copiedBytes: number
-  /** Why it does not begin or go on. Empty if nothing hinders it. */
+  /** Why the move does not begin or go on. Empty if nothing hinders it. */
   readonly obstacle: string
 }
 

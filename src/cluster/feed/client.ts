@@ -14,7 +14,7 @@ import {
 
 /** The copy that a client keeps up to date. */
 export interface FeedTarget {
-  /** What the next poll names. `members` is the value of `membersEntryName`. */
+  /** Returns the state of the copy, which the next poll reports to the core. `members` is the value of `membersEntryName`. */
   known(): { readonly stamp: Stamp; readonly members: Uint8Array | undefined }
   /** Whether the readers of the copy see everything up to `stamp`. */
   hasReached(stamp: Stamp): boolean
@@ -36,7 +36,10 @@ interface Waiter {
   end(error?: QuorateError): void
 }
 
-/** A silent core node is left after the first limit. It doubles while the polls time out, because all may be slow. */
+/**
+ * The timeout of a poll, after which the next one goes to another core node. It doubles while polls time out, because all core
+ * nodes may be slow.
+ */
 const pollTimeouts: BackoffPolicy = { firstMs: pollWaitMs + 1_000, maxMs: 16_000 }
 const retryMs = 100
 
@@ -74,7 +77,10 @@ export class FeedClient {
     await this.reach(decodeReceipt(response).stamp, endMs)
   }
 
-  /** Errors: `timeout`, `stopped`. The limit of pending RPCs slows down those who could add more waiters. */
+  /**
+   * Resolves when the target has everything up to `stamp`. Errors: `timeout`, `stopped`. The waiters need no limit of their own,
+   * because the limit of pending RPCs slows down their callers.
+   */
   async reach(stamp: Stamp, endMs: number): Promise<void> {
     const { time } = this.#options
     if (this.#isStopped) throw stoppedError()

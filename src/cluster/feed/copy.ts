@@ -25,7 +25,7 @@ const recordHeadBytes = 8
 const rewriteBytesMin = 1024 * 1024
 
 export class CatalogCopy implements CatalogReads {
-  /** Index 0: there is no copy yet. */
+  /** The state of the core that this copy equals. Index 0: there is no copy yet. */
   stamp: Stamp = { term: 0, index: 0, digest: 0n }
   readonly #options: CopyOptions
   readonly #listeners = new Set<Listener>()
@@ -33,7 +33,7 @@ export class CatalogCopy implements CatalogReads {
   /** The end of the file. Undefined: it must be written anew. */
   #fileBytes: number | undefined
 
-  /** Damage is no error, because the core has everything. Errors: those of the disk. */
+  /** Opens the copy. A damaged file is no error, because the core can send everything again. Errors: those of the disk. */
   static async open(options: CopyOptions): Promise<CatalogCopy> {
     const copy = new CatalogCopy(options)
     if (await CatalogCopy.exists(options)) await copy.#load()
@@ -62,12 +62,15 @@ export class CatalogCopy implements CatalogReads {
     return () => void this.#listeners.delete(call)
   }
 
-  /** Stores the update, and then shows each commit. Calls must not overlap. Errors: those of the disk, except a full one. */
+  /**
+   * Stores the update, and then applies its commits one by one. Calls must not overlap. Errors: those of the disk, except
+   * `disk-full`.
+   */
   async accept(update: Update): Promise<void> {
     try {
       if (update.commits.length > 0) await this.#store(update)
     } catch (error) {
-      // This node must still learn of what frees its disk, such as a deleted topic.
+      // On a full disk the update is still applied in memory: this node must learn of what frees space, such as a deleted topic.
       if (!isQuorateError(error, 'disk-full')) throw error
       this.#options.logger.log('warn', 'catalog-copy-not-stored', { cause: error.message })
     }
@@ -113,7 +116,7 @@ export class CatalogCopy implements CatalogReads {
     const bytes = new Uint8Array(await file.size())
     await file.read(0, bytes).finally(() => file.close())
     const [version = formatVersion] = bytes
-    // No checksum says whether another version is damage or a newer build's. Either way, the core sends a new copy.
+    // The version has no checksum, so another one may be damage or from a newer build. Either way, the core sends a new copy.
     if (version !== formatVersion)
       return logger.log('warn', 'catalog-copy-incomplete', { path: file.path, version })
     let end = 1
@@ -145,7 +148,7 @@ function recordAt(bytes: Uint8Array, position: number): Uint8Array | undefined {
   return crc32c(body) === checksum ? body : undefined
 }
 
-/** Writes durably, at position 0 into a new file. Resolves with the end. */
+/** Writes durably at `position`; position 0 creates the file. Resolves with the position after the written bytes. */
 async function writeAt(
   disk: Disk,
   path: string,

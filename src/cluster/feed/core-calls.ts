@@ -15,7 +15,7 @@ interface CoreCallsOptions {
 
 const retryMs = 100
 const watchMs = 100
-/** One core node gets this long for a call that another one could serve too. It doubles, because all may be slow. */
+/** The first timeout of a call that another core node could serve too. It doubles, because all of them may be slow. */
 const firstReadMsMax = 1_500
 /** After this time without a response, all known members of group 0 may have been replaced. */
 const lostMs = 5_000
@@ -52,7 +52,7 @@ export class CoreCalls {
     return this.#options.time.monotonicMs() - this.#respondedMs >= lostMs
   }
 
-  /** The next calls go to the core node after this one. */
+  /** Sends the next calls to the core node that follows `id`. */
   skip(id: NodeId = this.#last): void {
     this.#turn = this.#known().indexOf(id) + 1
   }
@@ -201,11 +201,14 @@ export class CoreCalls {
   #known(): readonly NodeId[] {
     const { peers } = this.#options.node
     const core = this.#members()
-    // Nodes outside the core among the reported peers refuse the request.
+    // While the core is lost, the reported peers are tried too. Those that are not in the core refuse the request.
     return this.isLost ? [...core, ...peers.reportedPeers] : core
   }
 
-  /** Runs beside the calls, so that a dead address does not delay those to known nodes. */
+  /**
+   * Looks for the core at the join addresses while it is lost. This runs beside the calls, so that a dead address does not delay
+   * those to known nodes.
+   */
   async #seekWhileLost(): Promise<void> {
     const { node, time } = this.#options
     while (!this.#isStopped) {

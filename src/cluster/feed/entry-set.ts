@@ -5,17 +5,17 @@ import { type FedChange, membersEntryName } from './messages.ts'
 /** Catalog entries with a digest that does not depend on the order of the changes. Both ends of the feed have one. */
 export class EntrySet {
   digest = 0n
-  /** Of all names and values. */
+  /** The size of all names and values. */
   bytes = 0
   readonly #entries = new Map<string, CatalogEntry>()
-  /** Undefined until somebody needs the order. */
+  /** The entries sorted by name. Undefined until somebody needs the order. */
   #sorted: CatalogEntry[] | undefined
 
   get(name: string): CatalogEntry | undefined {
     return this.#entries.get(name)
   }
 
-  /** In the order of their names. */
+  /** Returns the entries whose names begin with `prefix`, sorted by name. */
   entries(prefix: string): readonly CatalogEntry[] {
     this.#sorted ??= [...this.#entries.values()].sort((left, right) => (left.name < right.name ? -1 : 1))
     const first = countWhile(this.#sorted, (name) => name < prefix)
@@ -47,7 +47,7 @@ export class EntrySet {
   }
 }
 
-/** A binary search: `holds` is true for the first names, and false for all later ones. */
+/** Returns the number of leading entries for which `holds` is true, by binary search. It must be false for all later ones. */
 function countWhile(sorted: readonly CatalogEntry[], holds: (name: string) => boolean): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {
@@ -58,7 +58,7 @@ function countWhile(sorted: readonly CatalogEntry[], holds: (name: string) => bo
   return low
 }
 
-/** A sum of plain checksums would not change if two entries exchanged their values. */
+/** Mixes the bits of a hash. A sum of plain checksums would not change if two entries exchanged their values. */
 function mixed(hash: bigint): bigint {
   const product = BigInt.asUintN(64, (hash ^ (hash >> 32n)) * 0x9e37_79b9_7f4a_7c15n)
   return product ^ (product >> 29n)

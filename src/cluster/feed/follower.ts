@@ -62,7 +62,10 @@ export class FeedFollower {
     if (forgotten !== undefined) await this.#refuse(update, forgotten)
   }
 
-  /** Resolves with what the core has forgotten, if the update is refused for that. */
+  /**
+   * Stores and applies an update. If the core has gone back in time, refuses it instead, and resolves with what the core has
+   * forgotten.
+   */
   async #accept(update: Update): Promise<string | undefined> {
     const { copy, beforeUpdate } = this.#options
     const changes = update.commits.flat()
@@ -72,7 +75,7 @@ export class FeedFollower {
         return (last ?? (update.isWhole ? undefined : copy.get(name)))?.value
       })
     }
-    // Any other update begins at the digest of the copy.
+    // Only a full copy needs this check. Any other update begins at the digest of this copy, and so continues it.
     if (update.isWhole) {
       const recovery = changes.find(({ name }) => name === recoveryEntryName)?.value
       const own = { stamp: copy.stamp, entries: copy.entries('') }
@@ -85,7 +88,10 @@ export class FeedFollower {
     return undefined
   }
 
-  /** The core must stop too: its own replicas would delete the topics that it does not know. */
+  /**
+   * Tells the core that it has gone back in time, which stops it. Otherwise its replicas would delete the topics that it does not
+   * know.
+   */
   async #refuse({ stamp }: Update, forgotten: string): Promise<void> {
     const { core, time, logger, name } = this.#options
     const cause = `they lack ${forgotten}, which data node ${name} has seen`

@@ -8,12 +8,15 @@ export interface CatalogState {
   readonly entries: readonly Pick<CatalogEntry, 'name' | 'version'>[]
 }
 
-/** Has the position of the newest copy that a forced core has compared with its own catalog. It replaces all up to that one. */
+/**
+ * The entry with the position of the newest copy that a forced core has compared with its own catalog. That core's catalog may
+ * replace every copy up to this position.
+ */
 export const recoveryEntryName = 'core-recovery'
 
 /**
- * What `core` has forgotten of `copy`, as text. Undefined: it may well be a later state. `recovery` is its entry of that name.
- *
+ * Describes what `core` has forgotten of `copy`. Undefined if `core` may well be a later state. `recovery` is the core's entry
+ * `recoveryEntryName`.
  * A version is the index of the log entry that wrote it, so two states of one history agree on all versions that both could have
  * seen. That says nothing about a missing entry. But groups are never deleted, and topics only together with a tombstone.
  */
@@ -37,7 +40,7 @@ export function forgottenOf(
   )
 }
 
-/** Without the members of group 0, which have no version. */
+/** Returns the version of each entry. The members of group 0 are left out, because they have none. */
 function versionsOf({ entries }: CatalogState): ReadonlyMap<string, number> {
   return new Map(entries.flatMap(({ name, version }) => (version > 0 ? [[name, version]] : [])))
 }

@@ -23,7 +23,10 @@ import type { CatalogChange } from '../catalog/index.ts'
 
 /** The members of group 0 are not in the catalog. A copy has them as an entry with this name and version 0. */
 export const membersEntryName = 'core-members'
-/** Records on their way from group 0 to a topic. They are many, and only the core handles them. */
+/**
+ * The prefix of the entries that the feed leaves out: records on their way from group 0 to a topic. They are many, and only the
+ * core handles them.
+ */
 export const unfedPrefix = 'outbox/'
 
 /** A position in the log of group 0. Even after a forced new cluster, a later position has a higher term or index. */
@@ -32,7 +35,7 @@ export interface LogPosition {
   readonly index: number
 }
 
-/** The catalog as of one position. */
+/** Identifies the catalog as of one position. */
 export interface Stamp extends LogPosition {
   readonly digest: bigint
 }
@@ -46,9 +49,9 @@ export interface FedChange {
 
 /** The response to a poll, and a record in the file of a copy. */
 export interface Update {
-  /** The state after it. */
+  /** The state of the catalog after the update. */
   readonly stamp: Stamp
-  /** It replaces all entries. */
+  /** Whether the update is a full copy, which replaces all entries. */
   readonly isWhole: boolean
   readonly commits: readonly (readonly FedChange[])[]
 }
@@ -108,7 +111,7 @@ export function encodeRequest(request: FeedRequest): Uint8Array {
   return writer.view()
 }
 
-/** Malformed messages throw a QuorateError, here and below. */
+/** Decodes a request. Like the other decoders in this file, it throws a QuorateError for a malformed message. */
 export function decodeRequest(bytes: Uint8Array): FeedRequest {
   const reader = new ByteReader(bytes)
   const tag = reader.u8()
@@ -146,7 +149,7 @@ export function encodeUpdate({ stamp, isWhole, commits }: Update): Uint8Array {
   return writer.view()
 }
 
-/** The result shares no memory with `bytes`. */
+/** Decodes an update. The result shares no memory with `bytes`. */
 export function decodeUpdate(bytes: Uint8Array): Update {
   const reader = new ByteReader(bytes)
   const change = (): FedChange => ({

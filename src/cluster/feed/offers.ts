@@ -19,11 +19,13 @@ export interface OfferedCopy {
   readonly hasCore: boolean
 }
 
-/** Long enough for an election: the survivor may have been the leader. */
+/**
+ * How long a data node tries to reach its core. It is long enough for an election, because the survivor may have been the leader.
+ */
 const confirmMs = 3_000
 const callOptions = { timeoutMs: confirmMs + 5_000, isSentOnce: true } as const
 
-/** On a data node. */
+/** On a data node: serves the requests of `askForCopy`. */
 export function offerCopy(rpc: Pick<NodeRpc, 'handle'>, copy: CatalogCopy, catalog: Catalog): void {
   const reachesCore = (): Promise<boolean> =>
     catalog.confirm(confirmMs).then(
@@ -41,7 +43,10 @@ export function offerCopy(rpc: Pick<NodeRpc, 'handle'>, copy: CatalogCopy, catal
   })
 }
 
-/** Undefined: the node has not answered, or is no data node. `byDigest` lets equal copies travel once. */
+/**
+ * Fetches the copy of a data node. Undefined if the node has not answered, or is no data node. `byDigest` caches the entries, so
+ * that equal copies are sent only once.
+ */
 export async function askForCopy(
   rpc: Pick<PeerRpc, 'call'>,
   id: NodeId,

@@ -39,10 +39,10 @@ interface PastCommit {
   readonly bytes: number
 }
 
-/** A data node that is further behind gets a full copy. */
+/** The most commits that are kept for updates. A data node that is further behind gets a full copy. */
 const historyCommitsMax = 4_096
 const historyBytesMax = 8 * 1024 * 1024
-/** Each data node has one poll, and perhaps an abandoned one. */
+/** The most polls that may wait. Each data node has one, and perhaps an abandoned one. */
 const pollsMax = 1_000
 const callMsMax = 60_000
 const lagMsMax = 500
@@ -57,7 +57,8 @@ export class FeedSource {
 
   constructor(options: FeedSourceOptions) {
     this.#options = options
-    // It listens also while the node stops. Otherwise a stamp would pair the newest index with an outdated digest.
+    // The listener is never removed, not even while the node stops. Otherwise a stamp would pair the newest index with an
+    // outdated digest.
     options.catalog.onChange((names) => this.#changed(names))
     options.rpc.handle(rpcKinds.feed, (bytes) => this.#respond(decodeRequest(bytes.subarray(rpcHeaderBytes))))
   }
@@ -70,12 +71,12 @@ export class FeedSource {
   async #respond(request: FeedRequest): Promise<Uint8Array> {
     if (request.kind === 'poll') return encodeUpdate(await this.#poll(request))
     if (request.kind === 'ahead') {
-      // With another term, the update may have come from before a recovery, or from another core.
+      // A complaint about another term is ignored: that update may have come from before a recovery, or from another core.
       if (request.term === this.#stamp.term) this.#wentBack(request.cause)
       return emptyBytes
     }
     const { catalog, hasLeader, time } = this.#options
-    // Another core node may have one.
+    // Refuse at once without a leader, because another core node may know one.
     if (!hasLeader()) throw noLeaderError()
     const timeoutMs = Math.min(request.timeoutMs, callMsMax)
     let version = 0
@@ -105,7 +106,10 @@ export class FeedSource {
     throw noLeaderError()
   }
 
-  /** A data node has seen only committed entries. So after a read barrier, no node of a sound core is behind it. */
+  /**
+   * Stops this node if it is behind a data node even after a read barrier. A data node has seen only committed entries, so that
+   * cannot happen in a sound core.
+   */
   async #checkLag(known: Stamp): Promise<void> {
     try {
       await this.#options.catalog.confirm(lagMsMax)
@@ -114,7 +118,7 @@ export class FeedSource {
       throw error
     }
     const stamp = this.#stamp
-    // 0: a snapshot has just begun to replace the state.
+    // Index 0 proves nothing: a snapshot has just begun to replace the state.
     if (stamp.index > 0 && isBefore(stamp, known))
       this.#wentBack(`a data node has seen entry ${known.index} of term ${known.term}`)
   }
@@ -126,7 +130,7 @@ export class FeedSource {
     this.#options.failed(new QuorateError('data-wiped', text))
   }
 
-  /** Undefined if the caller knows at least as much as this node. */
+  /** Returns the update for a poll, or undefined if the caller knows at least as much as this node. */
   #newsFor({ stamp: known, membersChecksum }: Poll): Update | undefined {
     const stamp = this.#stamp
     if (isBefore(stamp, known)) return undefined

@@ -34,11 +34,11 @@ export interface GossipMemberOptions {
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
-  /** Stores the generation. */
+  /** The directory that has the file with the generation. */
   readonly dataDirectory: string
   readonly cluster: ClusterId
   readonly id: NodeId
-  /** Where `call` of the others reaches this member. */
+  /** The address at which the other members reach this one with `call`. */
   readonly address: string
   readonly splitRule: SplitRule
   /** Whether a node counts for the split rule, and may coordinate. Default: all. */
@@ -66,14 +66,17 @@ export interface KnownMember {
   readonly statusMs: number
   /** When it started, by its own clock: milliseconds since 1970. Undefined for this member while it is alone. */
   readonly startedMs: number | undefined
-  /** 0: it was heard just now. 1 means that such a silence has a chance of one in ten, 8 one in a hundred million. */
+  /**
+   * The suspicion of phi accrual. 0: the member was heard just now. 1: a silence this long has a chance of one in ten; 8: one in
+   * a hundred million.
+   */
   readonly phi: number
   /** The values that it has published. */
   readonly entries: ReadonlyMap<string, string>
 }
 
 export interface GossipReport {
-  /** `noNode`: unknown, or the split rule stops this side of a network partition. */
+  /** The coordinator. `noNode` if it is unknown, or if the split rule stops this side of a network partition. */
   readonly coordinator: NodeId
   /** All known members, also this member and those that ended. */
   readonly members: readonly KnownMember[]
@@ -95,7 +98,7 @@ export class GossipMember {
   /** All ids that the node table had since the start of this member. It changes rarely. */
   readonly #everListed = new Set<NodeId>()
   #gossip: Gossip | undefined
-  /** Cached until the next input. */
+  /** The value of `goesOn`, cached until the next input. */
   #goesOn: boolean | undefined
   #begun: Promise<void> = Promise.resolve()
   #timer: Timer | undefined
@@ -128,7 +131,7 @@ export class GossipMember {
     this.#entries.set(key, value)
   }
 
-  /** Sends what this member has told to the others at once. Gossip repairs a lost message. */
+  /** Sends the entries of this member to the others at once. Gossip repairs a lost message. */
   push(): void {
     this.#do((gossip, nowMs) => gossip.push(nowMs))
   }
@@ -138,7 +141,7 @@ export class GossipMember {
     return this.#entries.get(key)
   }
 
-  /** That entry of each other member that has not ended. It is empty if the member has not published it. */
+  /** Returns the entry `key` of each other member that has not ended. It is empty for a member that has not published it. */
   heard(key: string): ReadonlyMap<NodeId, string> {
     const { id: self, time } = this.#options
     const live = (this.#gossip?.members(time.monotonicMs()) ?? []).filter(
@@ -150,7 +153,7 @@ export class GossipMember {
   /** Takes the message of another member, and returns the replies. Errors: those of `decodeMessage`. */
   async respond(bytes: Uint8Array): Promise<Uint8Array> {
     const message = decodeMessage(bytes)
-    // A new member has found the only one.
+    // This member was alone, and a new one has found it.
     if (this.#state === 'alone') await this.#begin(0)
     const replies = this.#do((gossip, nowMs) => gossip.receive(message, nowMs), message.from.address)
     return encodeReplies(replies.map((reply) => reply.message))
@@ -195,7 +198,7 @@ export class GossipMember {
     const wasBeginning = this.#state === 'beginning'
     this.#state = 'stopped'
     this.#timer?.cancel()
-    // The next process may only write the generation after this one.
+    // Wait for the write of the generation, so that it cannot overtake that of the next process.
     if (wasBeginning) await this.#waitShortly(this.#begun)
   }
 
@@ -222,7 +225,7 @@ export class GossipMember {
       generation = await takeGeneration(disk, dataDirectory, atLeast)
     } catch (error) {
       if (!isQuorateError(error)) throw error
-      // The clock is usually right, and the others know the last generation if it was not.
+      // Gossip starts all the same: the clock usually gives a high enough generation, and the others know the last one if not.
       logger.log('warn', 'generation-not-stored', { cause: error.message })
     }
     if (this.#isStopped) return
@@ -259,10 +262,13 @@ export class GossipMember {
     this.#do((gossip, nowMs) => gossip.tick(nowMs))
   }
 
-  /** Also removes members that this one first hears of after their removal, from a peer that was paused. */
+  /**
+   * Tells gossip of the members that have left the node table. That includes members which this one first hears of after their
+   * removal, from a peer that was paused.
+   */
   #removeUnlisted(): void {
     const listed = new Set(this.#options.listed())
-    // A list without this member is not known yet, or this member is the one that was removed.
+    // If the list lacks this member, either it is not known yet, or this member is the one that was removed.
     if (!listed.has(this.#options.id)) return
     for (const id of listed) this.#everListed.add(id)
     const gone = new Set([...this.#everListed, ...this.#options.removed()].filter((id) => !listed.has(id)))

@@ -15,7 +15,7 @@ export interface LivenessOptions {
   readonly gossip?: { readonly goesOn: boolean }
 }
 
-/** A reconnect, as after a quick restart, does not take a node offline. */
+/** A node counts as offline after this long without a connection, so that a quick restart does not count. */
 const offlineMsMin = 3_000
 /** A node that has not responded for this long is probed. */
 const quietMsMax = 300
@@ -27,7 +27,7 @@ const probeRequest = requestOf(rpcKinds.placement, Uint8Array.of(1))
 export class Liveness {
   readonly #options: LivenessOptions
   readonly #respondedMs = new Map<NodeId, number>()
-  /** With the timer of the next probe. */
+  /** The nodes that count as unreachable, each with the timer of its next probe. */
   readonly #suspects = new Map<NodeId, Timer>()
   readonly #probes = new Map<NodeId, Promise<boolean>>()
   #isStopped = false
@@ -36,7 +36,7 @@ export class Liveness {
     this.#options = options
   }
 
-  /** By gossip, this node is on the side of a network partition that the split rule stops. */
+  /** Whether gossip puts this node on the side of a network partition that the split rule stops. */
   get isCutOff(): boolean {
     return this.#options.gossip?.goesOn === false
   }
@@ -104,7 +104,7 @@ export class Liveness {
     for (const timer of this.#suspects.values()) timer.cancel()
   }
 
-  /** Concurrent callers share one probe. */
+  /** Resolves with whether the node responds to a probe. Concurrent callers share one probe. */
   #probe(id: NodeId): Promise<boolean> {
     const probe = this.#probes.get(id) ?? this.#sendProbe(id).finally(() => this.#probes.delete(id))
     this.#probes.set(id, probe)

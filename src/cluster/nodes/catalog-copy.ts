@@ -16,7 +16,10 @@ export function isCopied(name: string, { copiedEntries }: CopyOptions): boolean 
   )
 }
 
-/** Of the nodes' records, a data member needs those of role processes, which it must not count as members. */
+/**
+ * Whether a data member must store this copied entry. Of the nodes' records it needs only those of role processes, which it must
+ * not count as members.
+ */
 export function isNeeded({ name, value }: Pick<CatalogEntry, 'name' | 'value'>): boolean {
   return !name.startsWith(recordPrefix) || decodeRecord(value).partOf !== undefined
 }

@@ -70,7 +70,7 @@ export class ClusterVersion {
     const { logger, node, nodes, versionMax } = this.#options
     if (this.has(versionMax)) return
     try {
-      // Afterwards, this node knows all nodes that have joined.
+      // After the barrier, this node knows all nodes that have joined.
       await node.group.readBarrier({ timeoutMs: raiseMsMax })
       const others = nodes.all().filter(({ id }) => id !== node.group.nodeId)
       const answers = await Promise.all(others.map((other) => this.#knows(other, versionMax)))
@@ -82,7 +82,8 @@ export class ClusterVersion {
   }
 
   /**
-   * The node is asked, because its record is late at its first start and when it is rolled back. A data member has no record, and
+   * Whether a node knows `version`. The node is asked, because its record is out of date at its first start and after a rollback.
+   * Only a silent data node is judged by its record. Other silent nodes pass: group 0 checks its own members, and a data member
    * runs no group.
    */
   async #knows({ id, role, roles, versionMax = 0 }: ClusterNode, version: number): Promise<boolean> {

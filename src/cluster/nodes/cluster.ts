@@ -27,7 +27,7 @@ import { NodeTable } from './node-table.ts'
 import { OwnRecord } from './own-record.ts'
 import { type ProcessOptions, processFields } from './role-processes.ts'
 
-/** Gossip also remembers the nodes that have left or failed. */
+/** The most members that gossip tracks, including the nodes that have left or failed. */
 const gossipMembersMax = 1_000
 const publishTimeoutMs = 5_000
 
@@ -43,14 +43,14 @@ export interface ClusterOptions extends CopyOptions, ProcessOptions {
   readonly entropy: Entropy
   readonly logger: Logger
   readonly node: QuorateNode<unknown>
-  /** That of this node's group 0. */
+  /** The catalog of this node's own group 0. */
   readonly catalog: Catalog
-  /** Only a data node has one. */
+  /** The copy of the core's catalog. Only a data node has one. */
   readonly copy?: CatalogCopy | undefined
   readonly dataDirectory: string
   readonly name: string
   readonly peerUrls: readonly string[]
-  /** Empty: none. */
+  /** The zone of this node. Empty if it has none. */
   readonly zone: string
   readonly host?: string
   readonly roles?: readonly NodeRole[] | undefined
@@ -60,7 +60,7 @@ export interface ClusterOptions extends CopyOptions, ProcessOptions {
   readonly version: string
   /** The commit of this build, if it is known. */
   readonly commit?: string | undefined
-  /** Which side of a network partition is not `Liveness.isCutOff`. */
+  /** Decides which side of a network partition goes on. The other side has `Liveness.isCutOff`. */
   readonly splitRule: SplitRule
   /** The node has joined, with or without roles. */
   readonly isDataMember: boolean
@@ -69,14 +69,14 @@ export interface ClusterOptions extends CopyOptions, ProcessOptions {
 /** The cluster, as one node sees and reaches it. */
 export interface Cluster extends PlacementServices {
   readonly rpc: NodeRpc
-  /** Outside the core, the fed copy. */
+  /** The cluster's catalog. Outside the core, the copy that the feed keeps up to date. */
   readonly catalog: Catalog
-  /** Only a data node has it. */
+  /** The calls to the core. Only a data node has them. */
   readonly coreCalls: CoreCalls | undefined
   readonly nodes: NodeTable
   readonly clusterVersion: ClusterVersion
   readonly liveness: Liveness
-  /** The caller starts it when the node serves its clients. */
+  /** The gossip of this node. The caller starts it when the node serves its clients. */
   readonly gossip: GossipMember
   /**
    * A core node begins to serve copies of the catalog. Any other node waits for its copy, and must serve no client before: it may
@@ -139,7 +139,7 @@ export function openCluster(given: ClusterOptions): Cluster {
         source = serveJoinedNodes(options, rpc, nodes)
         await clusterVersion.start((error) => node.fail(error))
       }
-      // The catalog of this node may have been behind.
+      // The record is checked again with each change, because the catalog of this node may have been behind.
       nodes.onChange(() => record.check())
       record.check()
     },
@@ -171,7 +171,7 @@ function memberCatalogOf(options: ClusterOptions, rpc: NodeRpc): MemberCatalog {
 
 function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTable): FeedSource {
   const { node, time, logger } = options
-  // A data member with the address of another one would cause the same warning every second.
+  // Repeats are demoted, because a data member with the address of another one would cause the same warning every second.
   serveAddresses(rpc, nodes, withoutRepeats(logger, time))
   serveDescriptions(rpc, nodes)
   const source = new FeedSource({

@@ -15,11 +15,11 @@ interface CoreMember {
   readonly peerUrls: readonly string[]
   readonly clientUrls: readonly string[]
   readonly isLearner: boolean
-  /** 0n until the member has published it. */
+  /** The id of the member's data directory. 0n until the member has published it. */
   readonly directoryId: bigint
 }
 
-/** On a core node. */
+/** Returns the members of group 0. Only a core node can call it. */
 export function coreMembersOf({
   group,
   memberIds,
@@ -36,7 +36,7 @@ export function encodeCoreMembers(core: CoreMembers): Uint8Array {
   return utf8Encode(JSON.stringify(core, (_, value) => (typeof value === 'bigint' ? formatId(value) : value)))
 }
 
-/** A data member stores the entry with the position of its copy. */
+/** Adds a log position to the encoded members. A data member stores that entry with the position of its copy. */
 export function withPosition(value: Uint8Array | undefined, { term, index }: LogPosition): Uint8Array {
   return utf8Encode(JSON.stringify({ term, index, ...objectOf(value) }))
 }

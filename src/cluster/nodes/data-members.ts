@@ -9,23 +9,26 @@ export interface DataMember {
   readonly peerUrls: readonly string[]
 }
 
-/** One entry of the catalog. */
+/** The nodes that have joined. It is the value of the catalog entry `data-members`. */
 export interface DataMemberList {
   readonly members: readonly DataMember[]
-  /** Their ids are never used again. */
+  /** The ids of removed nodes, which are never used again. */
   readonly removed: readonly NodeId[]
   /** Peer URLs of nodes that an operator has allowed to join. */
   readonly expected: readonly string[]
 }
 
 export const dataMembersName = 'data-members'
-/** Each may connect to every other member. A peer port takes 256 connections, and the voters need theirs. */
+/**
+ * The most nodes that may join. Each may connect to every other member, a peer port takes 256 connections, and the voters need
+ * theirs.
+ */
 const membersMax = 200
 /** Limit for the name and peer URLs of one member, because a catalog entry has at most 1 MiB. */
 const textLengthMax = 1_000
 const removedMax = 10_000
 
-/** An entry that cannot be read counts as empty. */
+/** Decodes the list. An entry that cannot be read counts as empty. */
 export function decodeDataMembers(value: Uint8Array | undefined): DataMemberList {
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member): DataMember[] => {
@@ -35,7 +38,7 @@ export function decodeDataMembers(value: Uint8Array | undefined): DataMemberList
   return { members, removed: idsOf(json.removed), expected: stringsOf(json.expected) }
 }
 
-/** Keeps the fields that a later release has added to the entry `before`. */
+/** Encodes the list, and keeps the fields that a later release has added to the entry `before`. */
 export function encodeDataMembers(list: DataMemberList, before: Uint8Array | undefined): Uint8Array {
   const members = list.members.map(({ id, name, peerUrls }) => ({ id: formatId(id), name, peerUrls }))
   const changed = { members, removed: list.removed.map(formatId), expected: list.expected }
@@ -80,20 +83,20 @@ export function isSameAddress(one: DataMember, other: DataMember): boolean {
   return one.name === other.name && one.peerUrls.join() === other.peerUrls.join()
 }
 
-/** Undefined if there is no such member. */
+/** Returns the list with the member moved to `removed`, or undefined if there is no such member. */
 export function withoutDataMember(list: DataMemberList, id: NodeId): DataMemberList | undefined {
   const members = list.members.filter((member) => member.id !== id)
   if (members.length === list.members.length) return undefined
   return { ...list, members, removed: [...list.removed, id].slice(-removedMax) }
 }
 
-/** From now on, a node with this peer URL may join without a certificate. Error `address-invalid`. */
+/** Returns a list that lets a node with this peer URL join without a certificate. Error `address-invalid`. */
 export function withExpected(list: DataMemberList, peerUrl: string): DataMemberList {
   const url = normalizeUrl(peerUrl)
   return { ...list, expected: [...list.expected.filter((other) => other !== url), url].slice(-membersMax) }
 }
 
-/** The time of the comparison does not depend on how much of `given` is right. */
+/** Compares two tokens in a time that does not depend on how much of `given` is right. */
 export function isSameToken(given: string | undefined, wanted: string | undefined): boolean {
   if (given === undefined || wanted === undefined) return false
   let difference = given.length ^ wanted.length
@@ -108,7 +111,10 @@ export function removedError(): QuorateError {
   )
 }
 
-/** The survivor of a forced new cluster never saw this node join, so no node would replicate its clients' writes. */
+/**
+ * Returns the error for a member whose join the survivor of a forced new cluster never saw. It must stop, because no node would
+ * replicate its clients' writes.
+ */
 export function forgottenError(): QuorateError {
   const text =
     'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +

@@ -39,7 +39,7 @@ const refreshMsMax = 2_000
 const firstCopyMsMax = 30_000
 const changeTimeoutMs = 5_000
 
-/** On a core node: a data node sends its name, URLs and description when they have changed. */
+/** On a core node: serves the request in which a data node sends its name, URLs and description after they have changed. */
 export function serveDescriptions(rpc: NodeRpc, nodes: NodeTable): void {
   rpc.handle(rpcKinds.describeNode, async (request) => {
     const json = objectOf(request.subarray(rpcHeaderBytes))
@@ -146,7 +146,8 @@ export class DataNode {
       // Before the first copy that lists this node, the source may merely be behind.
       if (members.every((member) => member.id !== id) && this.#listed() !== undefined) throw unlistedError()
     }
-    // The groups of this node ask its private group 0 for the cluster version, and an older build refuses its directory then.
+    // Copy the cluster version into this node's private group 0. Its groups read the version there, and it makes an older build
+    // refuse the directory.
     const { clusterVersion } = decodeCoreMembers(entryAfter(membersEntryName) ?? emptyBytes)
     await this.#options.node.raiseClusterVersion(clusterVersion, { timeoutMs: changeTimeoutMs })
   }

@@ -10,7 +10,7 @@ export function encodeAddress({ id, name, peerUrls }: DataMember): Uint8Array {
   return requestOf(rpcKinds.memberAddress, utf8Encode(JSON.stringify({ id: formatId(id), name, peerUrls })))
 }
 
-/** Undefined if it has no id. */
+/** Decodes the name and address of a data member. Undefined if the message has no id. */
 export function decodeAddress(body: Uint8Array): DataMember | undefined {
   const json = objectOf(body)
   const [id] = idsOf([json.id])

@@ -41,8 +41,9 @@ interface MemberCatalogOptions extends CopyOptions {
 type Entries = ReadonlyMap<string, Uint8Array>
 
 /**
- * A core node stops if a poll names a position that the core has lost. A data member cannot help to recover from that, and it may
- * have followed a forced cluster that was given up. So its polls name only its digest, with the earliest position of a copy.
+ * The position that a data member's polls report, so that only their digest counts. A core node stops if a poll names a position
+ * that the core has lost. A data member must not cause that: it cannot help to recover, and it may have followed a forced cluster
+ * that was given up.
  */
 const earliestPosition = { term: 0, index: 1 }
 const pauseMs = 1_000
@@ -55,7 +56,10 @@ const changesMax = 1_000
 const changeTimeoutMs = 5_000
 
 export class MemberCatalog {
-  /** It has only the copied entries, with versions of its own. `confirm` asks the core, but a commit stays on this node. */
+  /**
+   * The local catalog. It has only the copied entries, with versions of its own. `confirm` asks the core, but a commit stays on
+   * this node.
+   */
   readonly catalog: Catalog
   readonly #options: MemberCatalogOptions
   readonly #feed: FeedClient
@@ -119,7 +123,7 @@ export class MemberCatalog {
     this.#isCopied.reject(new QuorateError('stopped', 'this member has stopped'))
   }
 
-  /** Resolves with false if the source is behind this node. */
+  /** Applies and stores an update. Resolves with false if the core node that sent it is behind this node. */
   async #accept({ stamp, isWhole, commits }: Update): Promise<boolean> {
     const fed = this.#fed
     if (isWhole) fed.clear()
@@ -139,7 +143,7 @@ export class MemberCatalog {
     return this.#isFedStored
   }
 
-  /** This node may have restarted with another name or address. The next update repeats a lost announcement. */
+  /** Tells the core if this node has restarted with another name or address. The next update repeats a lost announcement. */
   #announce(): void {
     const { core, self } = this.#options
     const listed = decodeDataMembers(this.#fed.get(dataMembersName)).members.find(({ id }) => id === self.id)
@@ -147,7 +151,7 @@ export class MemberCatalog {
     core.once(encodeAddress(self), announceTimeoutMs).catch((error: unknown) => this.#note(error))
   }
 
-  /** After a failure, it pauses. If the source is behind, the next poll goes to another core node. */
+  /** Accepts an update, and pauses if that fails. If the core node is behind, the next poll goes to another one. */
   async #acceptOrPause(update: Update): Promise<void> {
     const { core, time } = this.#options
     try {
@@ -198,8 +202,8 @@ export class MemberCatalog {
       ...gone.map(({ name }) => ({ name, value: undefined, expected: undefined })),
       ...changed.map(([name, value]) => ({ name, value, expected: undefined })),
     ]
-    // The entry `access` says which users this node has, so it follows them. The log position goes last: after a crash before
-    // it, this copy counts as incomplete.
+    // The entry `access` is written after the users, because it announces their change. The members with the log position go
+    // last: after a crash before that, this copy counts as incomplete.
     const lastNames = [accessName, membersEntryName]
     changes.sort((one, other) => lastNames.indexOf(one.name) - lastNames.indexOf(other.name))
     for (let i = 0; i < changes.length; i += changesMax)

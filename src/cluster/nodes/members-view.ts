@@ -19,13 +19,13 @@ type SeenMember = MembersView['members'][number]
 
 /** The gossip entries with the addresses for clients. */
 const protocols = ['kafka', 'redis']
-/** The gossip entry of a role process, with its name. It tells one from a member even after its removal. */
+/** The gossip entry in which a role process publishes its name. It tells the process from a member even after its removal. */
 export const processEntry = 'process'
 const unseen = { state: 'unknown', stateSeconds: 0, suspicionHundredths: 0, startedMs: 0, entries: [] }
 
 /**
- * Data members come last, with name and URLs, and also if gossip has not heard of them. Role processes appear only in the entries
- * of their member.
+ * Returns the gossip state of all members. Data members come last, with name and URLs, even if gossip has not heard of them. Role
+ * processes appear only in the entries of their member.
  */
 export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersView {
   const { coordinator, members } = gossip.report()
@@ -76,7 +76,7 @@ function withProcesses(
     const told = [...wanted.filter((name) => name.startsWith(protocol)).map(seenOf), member].map(
       ({ entries }) => entries.find(({ name }) => name === protocol)?.value ?? 'starting',
     )
-    // The first process of a role has the configured port, so the others must not stand in while it starts.
+    // The first process of a role has the configured port, so the address of another one must not be shown while it starts.
     return told.find((value) => value !== 'none') ?? 'none'
   }
   const entries = [

@@ -6,11 +6,11 @@ export type NodeRole = (typeof nodeRoles)[number]
 
 /** What a node says about itself. */
 export interface NodeDescription {
-  /** Undefined: all for a voter, none for a node that has joined. */
+  /** The roles from the flags. Undefined means all roles for a voter, and none for a node that has joined. */
   readonly roles: readonly NodeRole[] | undefined
   readonly zone: string
   readonly host: string
-  /** Empty for a core node, whose URLs are in the member list. */
+  /** The client URLs of a data node. Empty for a core node, whose URLs are in the member list. */
   readonly clientUrls: readonly string[]
   /** Only a role process has these two: the id of its member, and its name there, such as `kafka-1`. */
   readonly partOf?: string | undefined
@@ -32,7 +32,7 @@ export function recordName(id: NodeId): string {
   return recordPrefix + formatId(id)
 }
 
-/** Missing fields have their defaults. */
+/** Decodes a record. Missing fields have their defaults. */
 export function decodeRecord(value: Uint8Array | undefined): NodeRecord {
   const json = objectOf(value)
   const [zone = '', host = ''] = [json.zone, json.host].map((text) => stringsOf([text])[0])

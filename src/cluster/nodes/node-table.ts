@@ -37,7 +37,7 @@ import { memberIn, type ProcessFacts, withoutOrphans, withProcessFacts } from '.
 
 const changeTimeoutMs = 5_000
 const descriptionBytesMax = 4_096
-/** A change of the members of group 0 has no event. */
+/** The interval at which the members of group 0 are polled, because their changes have no event. */
 const watchMs = 250
 /** The core of a node that has joined, before its first copy of the catalog. */
 const unknownCore: CoreMembers = { ids: [], removed: [], members: [], clusterVersion: 0 }
@@ -51,7 +51,7 @@ export interface ClusterNode extends ProcessFacts {
   readonly clientUrls: readonly string[]
   /** Its place in group 0. `data`: none, as for a data node or a data member. */
   readonly role: 'voter' | 'learner' | 'data'
-  /** What it was started with. None for a learner or a data member. */
+  /** The roles that the node was started with. Empty for a learner or a data member. */
   readonly roles: readonly NodeRole[]
   /** Empty if the node has none, or is a data member. */
   readonly zone: string
@@ -70,7 +70,7 @@ export interface ClusterNode extends ProcessFacts {
 
 interface NodeTableOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'memberIds' | 'peers'>
-  /** On a node that has joined, the local copy. */
+  /** The cluster's catalog. On a node that has joined, the local copy. */
   readonly catalog: Catalog
   readonly time: Time
   /** This node has joined, with or without roles. */
@@ -78,7 +78,7 @@ interface NodeTableOptions {
   readonly joinToken?: string | undefined
 }
 
-/** Valid until `source` is replaced or an entry about nodes changes. */
+/** The cached content of the table. It is valid until `source` is replaced or an entry about nodes changes. */
 interface Derived {
   readonly source: MemberIds | CatalogEntry | undefined
   readonly core: CoreMembers
@@ -91,13 +91,13 @@ interface Derived {
 
 /** All nodes of the cluster. The table also tells the peer connections which nodes to reach and which to refuse. */
 export class NodeTable {
-  /** Resolves when a node may be added. Its errors are QuorateErrors. */
+  /** Is awaited before a node is added. Its errors are QuorateErrors. */
   beforeGrowth: () => Promise<void> = () => Promise.resolve()
   readonly #options: NodeTableOptions
   readonly #stopListening: () => void
   readonly #listeners = new Set<() => void>()
   #derived: Derived
-  /** What the listeners know. */
+  /** The content that the listeners were last told of. */
   #told: Derived
   #watcher: Timer | undefined
   #isStopped = false
@@ -117,7 +117,10 @@ export class NodeTable {
     if (!options.isDataMember) options.node.peers.admitWith((request) => this.admit(request))
   }
 
-  /** The core, then the nodes that have joined. Like all reads, it is cheap, and returns the same object until a change. */
+  /**
+   * Returns the nodes of the core, then those that have joined. Like all reads, it is cheap, and returns the same object until a
+   * change.
+   */
   all(): readonly ClusterNode[] {
     return this.#current().all
   }
@@ -144,7 +147,7 @@ export class NodeTable {
     return this.#current().memberIds
   }
 
-  /** This node, and then its role processes. */
+  /** Returns `id`, and then the ids of that node's role processes. */
   processesOf(id: NodeId): readonly NodeId[] {
     return [id, ...this.all().flatMap((node) => (node.partOf === id ? [node.id] : []))]
   }
@@ -156,7 +159,7 @@ export class NodeTable {
     )
   }
 
-  /** The member of a role process. Any other node is its own. */
+  /** Returns the member that a role process belongs to. Any other node is its own member. */
   memberOf(id: NodeId): NodeId {
     return this.get(id)?.partOf ?? id
   }
@@ -165,23 +168,26 @@ export class NodeTable {
     return this.#current().core
   }
 
-  /** That of the core, also on a node that has joined. 0 until that node has heard it. */
+  /** The cluster version of the core, also on a node that has joined. 0 until that node has heard it. */
   get clusterVersion(): number {
     return this.core.clusterVersion
   }
 
-  /** Undefined if the cluster has no data nodes. */
+  /** The voters of the core, or undefined if the cluster has no data nodes. */
   get votersBesideDataNodes(): readonly NodeId[] | undefined {
     const all = this.all()
     return all.some(isDataNode) ? all.filter(({ role }) => role === 'voter').map(({ id }) => id) : undefined
   }
 
-  /** A node that has joined, with or without roles. */
+  /** Returns the node with this id if it has joined, with or without roles. */
   dataMember(id: NodeId | undefined): DataMember | undefined {
     return this.#derived.dataMembers.members.find((member) => member.id === id)
   }
 
-  /** `listener` must not throw or take long. It may be called without a difference. Returns a function that ends the calls. */
+  /**
+   * Calls `listener` after each change, and sometimes without one. It must not throw or take long. Returns a function that ends
+   * the calls.
+   */
   onChange(listener: () => void): () => void {
     const call = (): void => listener()
     this.#listeners.add(call)
@@ -216,12 +222,13 @@ export class NodeTable {
       )
     if (description !== undefined && (fields.versionMax ?? 0) < clusterVersionMin)
       throw new QuorateError('handshake-refused', outdatedPeerText(id))
-    // A node that has waited too long for the response asks again, and must not wait for a slow cluster once more.
+    // A repeated request that is in effect returns at once. Its node has timed out before, and must not wait for a slow cluster
+    // again.
     const listed = this.dataMember(id)
     const isListed =
       listed?.name === request.name && listed.peerUrls.join() === request.peerUrls.map(normalizeUrl).join()
     if (isListed && (description === undefined || recordChanges(catalog, id, fields).length === 0)) return
-    // A request that will be refused must have no effect.
+    // Check for a refusal first, because a refused request must have no effect.
     await catalog.confirm(changeTimeoutMs)
     withNode(this.#dataMembers(this.core))
     if (fields.partOf === undefined) await this.beforeGrowth()
@@ -231,7 +238,7 @@ export class NodeTable {
     await this.#change(withNode, () => recordChanges(catalog, id, fields))
   }
 
-  /** Errors: `member-not-found`, and those of `Catalog.update`. */
+  /** Marks a node as draining, or clears the mark. Errors: `member-not-found`, and those of `Catalog.update`. */
   async setDraining(id: NodeId, isDraining: boolean): Promise<void> {
     const { catalog } = this.#options
     await catalog.update(changeTimeoutMs, () => {
@@ -242,8 +249,8 @@ export class NodeTable {
   }
 
   /**
-   * Resolves with false if no such node has joined. `check` runs on the current catalog before each attempt. Errors: its own, and
-   * those of `Catalog.update`.
+   * Removes a node that has joined, and resolves with false if there is none. `check` runs on the current catalog before each
+   * attempt. Errors: those of `check` and of `Catalog.update`.
    */
   async remove(id: NodeId, check?: () => void): Promise<boolean> {
     const { catalog } = this.#options
@@ -252,7 +259,8 @@ export class NodeTable {
       (list) => withoutDataMember(list, id) ?? list,
       () => {
         check?.()
-        // The version of the record guards against an older controller, which fills only nodes whose drain was undone.
+        // The expected version of the record guards against a controller of an older release, which knows no fence, and gives
+        // replicas only to nodes whose drain was undone.
         const name = recordName(id)
         return [{ name, value: undefined, expected: catalog.get(name)?.version ?? 0 }, removalFence(catalog)]
       },
@@ -266,7 +274,10 @@ export class NodeTable {
     this.#watcher?.cancel()
   }
 
-  /** The error lets the process ask again: its member may be about to publish it. */
+  /**
+   * Refuses a role process that its member has not announced. The error code makes the process ask again, because its member may
+   * be about to do so.
+   */
   #requireWanted(fields: NodeDescription): void {
     if (this.get(memberIn(fields) ?? 0n)?.processes?.includes(fields.process ?? '') !== true)
       throw new QuorateError(
@@ -313,7 +324,7 @@ export class NodeTable {
     return this.#derived
   }
 
-  /** The table is current before connections change: that is logged, and a readable log asks the table for names. */
+  /** Derives the table before the connections change. Their changes are logged, and a readable log asks the table for names. */
   #update(): void {
     this.#derived = this.#derive(this.#derived)
     this.#reachPeers()
@@ -324,7 +335,8 @@ export class NodeTable {
     const { core, all, byId, ids, dataMembers } = this.#derived
     if (core === unknownCore) return
     const self = byId.get(node.group.nodeId)
-    // Any two nodes with groups may share one, or call each other's leaders. Data members connect when they need to.
+    // Nodes with groups keep their connections open, because any two may share a group or call each other's leaders. Data members
+    // connect when they need to.
     const isStanding = !isDataMember || (self !== undefined && isDataNode(self))
     const members = [
       ...(isDataMember ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
@@ -370,7 +382,7 @@ export class NodeTable {
   }
 }
 
-/** Readers notice a change by the identity of the object. */
+/** Returns `before` if the ids are the same, because readers notice a change by the identity of the object. */
 function reused(before: MemberIds | undefined, now: MemberIds): MemberIds {
   const isSame = before?.ids.join() === now.ids.join() && before.removed.join() === now.removed.join()
   return isSame ? before : now

@@ -6,13 +6,13 @@ interface OwnRecordOptions {
   readonly logger: Logger
   /** Whether the catalog has what this node says about itself. */
   isPublished(): boolean
-  /** Its errors are QuorateErrors. */
+  /** Writes the record to the catalog. Its errors are QuorateErrors. */
   publish(): Promise<void>
 }
 
 const retryMs = 1_000
 
-/** Keeps the record of this node in the catalog true: a node can restart with other flags. */
+/** Keeps the record of this node in the catalog up to date, because a node can restart with other flags. */
 export class OwnRecord {
   readonly #options: OwnRecordOptions
   #isRunning = false

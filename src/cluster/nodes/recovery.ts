@@ -61,7 +61,7 @@ type Entries = ReadonlyMap<string, CatalogEntry>
 const listenMs = 3_500
 const pauseMs = 500
 const timeoutMs = 30_000
-/** For one command. */
+/** The limits of one catalog command. */
 const changesMax = 1_000
 const changeBytesMax = 4 * 1024 * 1024
 
@@ -73,7 +73,7 @@ export async function recoverCatalog(options: RecoveryOptions): Promise<void> {
   const { disk, dataDirectory, node, catalog, time } = options
   const end = await readForcedEnd(disk, dataDirectory)
   if (end === undefined) return
-  // A crash has kept the force from taking effect, and this start has no flag.
+  // If this node is not the only voter, a crash has kept the force from taking effect, and this start has no flag.
   const { voters, outgoing } = node.raft.configuration
   if ([...voters, ...outgoing].join() !== `${node.group.nodeId}`)
     return await clearForcedEnd(disk, dataDirectory, end)
@@ -83,7 +83,7 @@ export async function recoverCatalog(options: RecoveryOptions): Promise<void> {
   await sleep(time, listenMs)
   const { copies, chosen, lost } = await gather(options, own, end)
   if (copies.some(({ stamp }) => stamp.term >= node.group.term)) {
-    // The feed and the outbox rely on a later term, and only another forced start gives one.
+    // The feed and the outbox need a term above all that the data nodes have seen. Only another forced start gives one.
     await clearMark(disk, dataDirectory, 'new-cluster-forced')
     const text = 'the data nodes have seen a later term: start once more with --force-new-cluster'
     throw new QuorateError('no-leader', text)
@@ -94,7 +94,7 @@ export async function recoverCatalog(options: RecoveryOptions): Promise<void> {
 
 interface Gathered {
   readonly copies: readonly OfferedCopy[]
-  /** Undefined: the survivor has missed nothing. */
+  /** The copy to adopt. Undefined if the survivor has missed nothing. */
   readonly chosen: OfferedCopy | undefined
   readonly lost: readonly DataMember[]
 }
@@ -143,8 +143,9 @@ async function gather(options: RecoveryOptions, own: Entries, end: LogPosition):
 }
 
 /**
- * The newest copy with something that the survivor lacks. If it has run on an old copy of its disk, its log may end later
- * all the same, and only the entries tell. A node that nobody lists may be left over from long ago, so its entries do not count.
+ * Returns the newest copy that has something which the survivor lacks. If the survivor has run on an old copy of its disk, its
+ * log may end later all the same, and only the entries show what it lacks. A node that no catalog lists may be left over from
+ * long ago, so its entries do not count.
  */
 function choose(
   own: Entries,
@@ -186,7 +187,8 @@ async function adopt(
     (rest, { id }) => withoutDataMember(rest, id) ?? rest,
     decodeDataMembers(listed),
   )
-  // The force has not removed the voters that joined after the survivor's time. Their groups would wait for them.
+  // Voters that joined after the survivor's log ends were not removed by the force. They are removed here, or their groups would
+  // wait for them.
   const known = [node.group.nodeId, ...node.memberIds.removed, ...list.removed]
   const strangers = [...new Set([...core.ids, ...core.removed])].filter((id) => !known.includes(id))
   values.set(
@@ -199,7 +201,8 @@ async function adopt(
   if (chosen !== undefined)
     values.set(recoveryEntryName, utf8Encode(JSON.stringify({ term: last.term, index: last.index })))
 
-  // Data nodes notice a change of an entry by its version, and the indexes of the lost log are used again.
+  // A commit is repeated until its version is new: data nodes notice a change of an entry by its version, and the indexes of the
+  // lost log are used again.
   const seen = new Set<string>()
   for (const entries of new Set(copies.map((copy) => copy.entries)))
     for (const { name, version } of entries) seen.add(`${version} ${name}`)
@@ -232,7 +235,7 @@ function* inCommands(
   yield changes
 }
 
-/** A long log takes its time. Error `stopped`. */
+/** Resolves when the whole log of group 0 is applied, however long that takes. Error `stopped`. */
 async function untilApplied(node: QuorateNode<unknown>): Promise<void> {
   for (;;) {
     try {
@@ -252,7 +255,7 @@ function reach(node: QuorateNode<unknown>, catalogs: readonly Entries[]): void {
   node.peers.reach({ members, removed })
 }
 
-/** Data members have no roles, and no copy. */
+/** Returns the data nodes in a catalog. Data members are left out: they have no roles, and no copy of the catalog. */
 function dataNodesIn(entries: Entries): readonly DataMember[] {
   const { members } = decodeDataMembers(entries.get(dataMembersName)?.value)
   return members.filter(({ id }) => (decodeRecord(entries.get(recordName(id))?.value).roles?.length ?? 0) > 0)

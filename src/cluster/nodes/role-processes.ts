@@ -58,7 +58,7 @@ export function withoutOrphans(
     .reduce((rest, { id }) => withoutDataMember(rest, id) ?? rest, list)
 }
 
-/** Undefined unless it is the record of a role process. */
+/** Returns the member of a role process, or undefined if the record is of another kind of node. */
 export function memberIn({ partOf }: Pick<NodeRecord, 'partOf'>): NodeId | undefined {
   return idsOf([partOf])[0]
 }

@@ -4,9 +4,9 @@ import type { GroupLocation } from './contract.ts'
 /** All groups that one node leads. */
 export interface Announcement {
   readonly from: NodeId
-  /** Differs in each run of the process. */
+  /** A random number that differs in each run of the process. */
   readonly run: number
-  /** Orders the announcements of a run. */
+  /** A counter that orders the announcements of a run. */
   readonly sequence: number
   readonly groups: ReadonlyMap<number, GroupLocation>
 }
@@ -34,7 +34,7 @@ export function encodeAnnouncement({ from, run, sequence, groups }: Announcement
   return writer.copy()
 }
 
-/** Error `frame-malformed`. */
+/** Decodes an announcement. Error `frame-malformed`. */
 export function decodeAnnouncement(bytes: Uint8Array): Announcement {
   const reader = new ByteReader(bytes)
   const readIds = (): NodeId[] => {

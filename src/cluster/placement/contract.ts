@@ -9,7 +9,10 @@ export type GroupRole = 'kafka' | 'redis'
 export interface Placement extends WantedVoters {
   readonly number: number
   readonly role: GroupRole
-  /** During a move: the other nodes that may have a replica, and those voters that had one before. Undefined at rest. */
+  /**
+   * During a move: the voters from before it, and any targets that were given up since. Together with `voters`, these are all
+   * nodes that may have a replica. Undefined at rest.
+   */
   readonly former?: readonly NodeId[] | undefined
   /** The voter that should lead. */
   readonly leader?: NodeId | undefined
@@ -27,11 +30,11 @@ export interface Placement extends WantedVoters {
 
 /** A split that is asked for. The other fields are for the child's placement, which otherwise equals the parent's. */
 export interface SplitOrder extends Pick<Placement, 'copies' | 'isPinned' | 'reason'> {
-  /** If this number is taken, the child gets the next free one. */
+  /** The number for the child. If it is taken, the child gets the next free one. */
   readonly child: number
   /** What the child gets, as JSON of the protocol. Default: about half. */
   readonly part?: unknown
-  /** The child moves there afterwards. */
+  /** The voters to which the child moves after the split. */
   readonly voters?: readonly NodeId[] | undefined
 }
 
@@ -57,7 +60,9 @@ export interface Splitter {
 /** A group, as the catalog entries of its protocol name it. */
 export interface NamedGroup {
   readonly number: number
-  /** The voters at its creation. Empty: every replica gets its state from elsewhere. */
+  /**
+   * The voters at the group's creation. If empty, no replica begins with an empty state: each gets it from a parent or a leader.
+   */
   readonly voters: readonly NodeId[]
   /** The member that should lead it while it is not placed. */
   readonly leader?: NodeId | undefined
@@ -74,33 +79,33 @@ export type ReplicaShape = Required<
 /** A protocol with groups. */
 export interface GroupKind {
   readonly role: GroupRole
-  /** Also those that this node does not hold. */
+  /** Returns all groups of the protocol, also those that this node does not hold. */
   groups(): readonly NamedGroup[]
-  /** Errors: those of `startGroup`. The host tries again later. */
+  /** Starts a replica. After an error, one of `startGroup`, the host tries again later. */
   start(shape: ReplicaShape): Promise<LocalReplica>
   /** The replica was dropped, perhaps without running since the start of this node. Forgets it and deletes its files. */
   dropped(number: number): Promise<void>
   /** The groups with files on this node. A crash during a split can leave files of a child that has no log and no snapshot. */
   withFiles?(): Promise<readonly number[]>
-  /** Undefined: its groups do not split. */
+  /** How the protocol splits a group. Undefined if its groups do not split. */
   readonly splitter?: Splitter
 }
 
 /** A running replica on this node. */
 export interface LocalReplica {
   readonly group: Group<unknown>
-  /** Called about once a second. */
+  /** Returns the size and load of the replica. Called about once a second. */
   measure(): ReplicaMeasures
   /** The groups that were split from this one, as its state has them. */
   children?(): Iterable<number>
 }
 
 export interface ReplicaMeasures {
-  /** What a move would copy. */
+  /** The bytes that a move would copy. */
   readonly bytes: number
   /** Writes since this replica started. */
   readonly operations: number
-  /** The parts that a split can separate, such as partitions or slots. */
+  /** The number of parts that a split can separate, such as partitions or slots. */
   readonly units: number
   /** Its share of work that only leaders do and that no other measure shows, such as coordinating consumers. Default: 0. */
   readonly dutyPercent?: number
@@ -108,7 +113,7 @@ export interface ReplicaMeasures {
 
 /** A group, as far as this node knows it. */
 export interface GroupLocation {
-  /** `noNode`: none is known. A leader that has died stays until the next one is known. */
+  /** The leader, or `noNode` if none is known. A leader that has died stays until the next one is known. */
   readonly leader: NodeId
   readonly term: number
   readonly voters: readonly NodeId[]

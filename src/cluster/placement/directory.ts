@@ -18,9 +18,9 @@ interface DirectoryOptions {
 
 /** What this node has told another one, and heard from it. */
 interface Peer {
-  /** The last sequence that it has acknowledged. */
+  /** The sequence of this node's last announcement that the peer has acknowledged. */
   told: number
-  /** Infinite while an exchange is under way. */
+  /** The earliest time for the next exchange. Infinite while one is under way. */
   retryMs: number
   heard: Announcement | undefined
 }
@@ -28,7 +28,7 @@ interface Peer {
 /** How far the voters of a group that this node leads keep up. */
 interface Watched {
   readonly term: number
-  /** At the last check. */
+  /** The leader's commit index at the last check. */
   commitIndex: number
   readonly missedChecks: Map<NodeId, number>
 }
@@ -67,13 +67,14 @@ export class GroupDirectory {
     })
   }
 
-  /** The higher term wins between the local replica and the announcements. */
+  /** Returns where a group is, from the local replica or the announcements, whichever has the higher term. */
   locate(number: number): GroupLocation {
     const announced = this.#announced.get(number) ?? nowhere
     const group = this.#options.replicas().get(number)?.group
     if (group === undefined || group.term < announced.term) return announced
     const { leader, term } = group
-    // A voter notices the loss of its leader first. A replica that was removed does not learn that from its own log.
+    // In the same term, a voter trusts its own replica for the leader, because it notices a loss first. Any other replica may
+    // have been removed, which its own log does not tell it.
     if (term === announced.term && term > 0)
       return announced.voters.includes(this.#options.self) ? { ...announced, leader } : announced
     const { voters, learners } = group.replicas
@@ -86,7 +87,7 @@ export class GroupDirectory {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** The cluster has groups. Before that, there is no timer. */
+  /** Starts the announcements. Call it when the cluster has groups; before that, there is no timer. */
   start(): void {
     if (this.#ticker !== undefined || this.#isStopped) return
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
@@ -171,7 +172,8 @@ export class GroupDirectory {
       peer.told = sequence
     } catch (error) {
       if (!isQuorateError(error)) throw error
-      // A node that is starting asks for itself. Without a connection, an attempt costs no message.
+      // A node that is still starting needs no retry, because it asks by itself. Without a connection no pause is needed, because
+      // an attempt costs no message.
       if (error.code === 'unimplemented') peer.told = sequence
       else if (error.code !== 'no-leader') pauseMs = retryMsMax
     }

@@ -36,7 +36,7 @@ interface GroupCallsOptions {
 
 const retryMs = 20
 const checkMs = 100
-/** A former leader gets this many checks to finish a call. After a planned transfer, it does. */
+/** A former leader gets this many checks to finish a call, which it does after a planned transfer. */
 const patientChecks = 5
 const notDone: readonly ErrorCode[] = ['not-leader', 'no-leader', 'unimplemented']
 const perhapsDone: readonly ErrorCode[] = ['timeout', 'outcome-unknown', 'leader-changed', 'stopped']
@@ -97,7 +97,10 @@ export class GroupCalls {
     this.#isStopped = true
   }
 
-  /** Ends early with `leader-changed`, because a leader that has died never responds. */
+  /**
+   * Sends the request once. Ends early with `leader-changed` when another node leads, because a leader that has died never
+   * responds.
+   */
   #attempt(leader: NodeId, group: number, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const { self, time, rpc, directory } = this.#options
     const response = rpc.call(leader, request, { timeoutMs, isSentOnce: true })

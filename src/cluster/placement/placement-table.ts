@@ -25,12 +25,14 @@ export class PlacementTable {
     this.#catalog = catalog
   }
 
-  /** The planner places all groups. */
+  /** Whether placement is active, so that the planner places all groups. */
   get isActive(): boolean {
     return this.#catalog.get(settingsName) !== undefined
   }
 
-  /** Undefined: the group follows the members of group 0, or this node has not heard of it. */
+  /**
+   * Returns the placement of a group. Undefined if the group follows the members of group 0, or this node has not heard of it.
+   */
   get(number: number): Placement | undefined {
     const value = this.#valueOf(this.#catalog.get(prefix + number))
     return value && isPlacement(value) ? value : undefined
@@ -67,7 +69,7 @@ export class PlacementTable {
     return this.versionOf(number) > 0
   }
 
-  /** For a change of the entry. 0: there is none. */
+  /** Returns the version of the group's entry, which a change must expect. 0: there is no entry. */
   versionOf(number: number): number {
     return this.#catalog.get(prefix + number)?.version ?? 0
   }
@@ -116,14 +118,15 @@ export function isHolder({ voters, former }: Placement, id: NodeId): boolean {
   return voters.includes(id) || former?.includes(id) === true
 }
 
-/** Fields that a later release has added stay as they are. */
+/** Returns the catalog change that stores a placement. Fields that a later release has added stay as they are. */
 export function placementChange({ number, ...placement }: Placement, expected: number): CatalogChange {
   return { name: prefix + number, value: encode(placement), expected }
 }
 
 /**
- * Rewrites the settings as they are. Of the commits that are planned on one catalog and have this fence, only the first succeeds.
- * The removal of a node has it, and so must each commit that gives a node a replica.
+ * Returns a change that rewrites the settings as they are, as a fence: of the commits that are planned on one state of the
+ * catalog and include it, only the first succeeds. The removal of a node includes it, and so must each commit that gives a node a
+ * replica.
  */
 export function removalFence(catalog: CatalogReads): CatalogChange {
   const entry = catalog.get(settingsName)

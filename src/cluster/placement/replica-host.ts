@@ -66,7 +66,7 @@ export class ReplicaHost {
     node.cataloged = {
       isPlaced: (number) => placements.get(number) !== undefined,
       placedOn: (id) => (this.isAbandoned(id) ? [] : placements.groupsOn(...nodes.processesOf(id))),
-      // After its stop, it no longer learns of new groups.
+      // A stopped host always says yes, because it does not learn of new groups any more.
       hasUnstarted: () =>
         this.#isStopped ||
         [...this.#named.keys()].some(
@@ -83,7 +83,7 @@ export class ReplicaHost {
     return this.#running.values()
   }
 
-  /** The groups of all protocols that run on this node, whether it holds them or not. */
+  /** All groups of the protocols that this node serves, whether it holds a replica of them or not. */
   get named(): Iterable<{ readonly kind: GroupKind; readonly named: NamedGroup }> {
     return this.#named.values()
   }
@@ -97,7 +97,7 @@ export class ReplicaHost {
     return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isDataMember
   }
 
-  /** The protocol calls `update` whenever its groups have changed. */
+  /** Registers a protocol. It must call `update` whenever its groups have changed. */
   host(kind: GroupKind): void {
     this.#kinds.push(kind)
   }
@@ -113,7 +113,7 @@ export class ReplicaHost {
     return this.#working ?? Promise.resolve()
   }
 
-  /** The replicas themselves stop with the node. */
+  /** Stops starting and dropping replicas. The replicas themselves stop with the node. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#stopListening()
@@ -126,7 +126,7 @@ export class ReplicaHost {
     this.#working = undefined
   }
 
-  /** Starts come first: a group may be waiting for its majority. */
+  /** Returns the next start or drop. Starts come first, because a group may be waiting for its majority. */
   #nextStep(): (() => Promise<void>) | undefined {
     const { node, placements } = this.#options
     if (this.#isStopped) return undefined
@@ -196,7 +196,7 @@ export class ReplicaHost {
     try {
       const replica = await kind.start({
         group: number,
-        // A later replica of a placed group must not take part in an election among the first voters.
+        // A replica that a move has added starts without voters. It must not take part in an election among the first voters.
         voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
         placement: () => this.#wantedVoters(number),
         childrenChanged: () => void this.update(),

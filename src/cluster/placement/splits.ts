@@ -48,7 +48,7 @@ export class GroupSplits {
     this.#stopListening = [
       placements.onChange(() => {
         this.#pending = placements.pendingSplits()
-        // A child waits for its files, so all replicas write most of that before the split entry.
+        // A child cannot start before its files are durable, so all replicas of the parent flush now, ahead of the split entry.
         for (const { parent } of this.#pending) void replicas.get(parent)?.group.storeApplied()
         this.changed()
       }),
@@ -67,7 +67,7 @@ export class GroupSplits {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** The catalog, the directory or a local replica has changed. */
+  /** Call it when the catalog, the directory or a local replica has changed. */
   changed(): void {
     const { replicas, directory } = this.#options
     const before = this.#unrecorded
@@ -89,7 +89,7 @@ export class GroupSplits {
     for (const stop of this.#stopListening) stop()
   }
 
-  /** There is a timer only while a local replica has a split to do. */
+  /** Starts the timer that carries out splits, if a local replica has one to do. */
   #schedule(): void {
     const { placements, replicas, time } = this.#options
     const hasWork = (replica: HostedReplica): boolean =>
@@ -113,7 +113,7 @@ export class GroupSplits {
     this.#busy.add(number)
     try {
       if (placements.pendingSplitOf(number) === undefined) {
-        // A new split would take the number of the forgotten child, and record another part for it than it has.
+        // A forgotten child comes first. A new split would take its number, and record another part for it than it has.
         if (this.#forgottenChild(parent) !== undefined) await this.#reserveAgain(parent, splitter)
         else await this.#reserve(parent, splitter)
       }
@@ -131,7 +131,8 @@ export class GroupSplits {
       }
       const child = replicas.get(split.child)
       if (child === undefined) return
-      // The parent may move as soon as the catalog is changed, and then seeds no more replicas of the child.
+      // Wait until a majority has the child. The parent may move as soon as the catalog is changed, and then seeds no more
+      // replicas.
       await child.group.readBarrier({ timeoutMs })
       await this.#finish(split, splitter)
     } catch (error) {
@@ -167,7 +168,7 @@ export class GroupSplits {
     if (reserved !== undefined) logger.log('warn', 'split-recovered', { group: number, child: reserved })
   }
 
-  /** Does nothing while the voters change. */
+  /** Step 1: reserves the child's number and fixes its part. Does nothing while the voters change. */
   async #reserve({ number, group }: HostedReplica, splitter: Splitter): Promise<void> {
     const { catalog, placements, replicas, directory } = this.#options
     const placement = placements.get(number)

@@ -15,15 +15,15 @@ export interface UnfinishedChangesOptions {
 
 /** What one protocol knows about its changes. */
 export interface ChangeKind {
-  /** The names of its entries begin with one of these. */
+  /** The names of the protocol's entries for unfinished changes begin with one of these. */
   readonly prefixes: readonly string[]
   /** The groups that must learn a change, by this node's catalog. They include the children of splits that ended after it. */
   groupsOf(entry: CatalogEntry): Iterable<number>
-  /** Has the leader of the group read the catalog, and commit what it says. */
+  /** Makes the leader of the group read the catalog, and commit the change to the group's log. */
   teach(group: number, entry: CatalogEntry, timeoutMs: number): Promise<unknown>
 }
 
-/** The names of all such entries begin with it. */
+/** The prefix of all entries that mark a change as unfinished. */
 export const unfinishedPrefix = 'unfinished/'
 
 const retryMs = 50
@@ -45,7 +45,7 @@ export class UnfinishedChanges {
   readonly #options: UnfinishedChangesOptions
   readonly #kind: ChangeKind
   readonly #stopListening: () => void
-  /** From a look at the entries until those that have waited since are resumed. */
+  /** Set from the time when `#look` finds entries until it has resumed those that are still there after `resumeEveryMs`. */
   #timer: Timer | undefined
   #isStopped = false
 
@@ -86,7 +86,7 @@ export class UnfinishedChanges {
     }
   }
 
-  /** Every member of the core keeps looking while there are entries, because it may become the leader. */
+  /** Schedules the resumption of the unfinished changes. Every member of the core does so, because it may become the leader. */
   #look(): void {
     const { time, catalog, isDataMember } = this.#options
     if (isDataMember || this.#isStopped || this.#timer !== undefined) return
@@ -109,7 +109,7 @@ export class UnfinishedChanges {
     this.#look()
   }
 
-  /** Resolves with false if a group was added meanwhile. */
+  /** Takes the change to all affected groups, and removes its entry. Resolves with false if a group was added meanwhile. */
   async #attempt(entry: CatalogEntry, taught: Set<number>, leftMs: () => number): Promise<boolean> {
     const { catalog } = this.#options
     const untaught = (): number[] => this.#affected(entry).filter((group) => !taught.has(group))
@@ -126,8 +126,9 @@ export class UnfinishedChanges {
   }
 
   /**
-   * A child gets the settings that its parent had at the split. If that was too early, the catalog has the child by now: its
-   * reservation is committed before the split, and its own entry replaces that.
+   * Returns the groups that must learn a change, including the children of pending splits. A child gets the settings that its
+   * parent had at the split, which may lack the change. The catalog then knows the child by now: its reservation is committed
+   * before the split, and its own entry replaces that.
    */
   #affected(entry: CatalogEntry): number[] {
     const groups = new Set(this.#kind.groupsOf(entry))

@@ -19,14 +19,14 @@ type Need = 'filling' | 'emptying'
  * hardly any is left.
  */
 const margins = { begin: 0.1, goOn: 0.02 } as const
-/** Among groups that help about as much, one that can begin now is better. */
+/** The factor on the gain of a group that cannot move right now. So among groups that help about as much, a free one wins. */
 const occupiedDiscount = 0.8
-/** One plan looks this far ahead. */
+/** The most balancing steps in one plan. */
 const stepsMax = 200
 
 /** Evens out bytes, load and replica counts among the nodes of one role. Only uneven nodes take part, each in one direction. */
 export class Balance {
-  /** Groups that are too large to even out the nodes, unlike their halves. */
+  /** The groups that are too large to even out the nodes by a move, although their halves would. They should split. */
   readonly coarse: Set<HeldGroup> = new Set()
   readonly #needs = new Map<NodeId, Need>()
   readonly #layout: Layout
@@ -43,7 +43,7 @@ export class Balance {
     )
   }
 
-  /** Returns the stances for the next plan. */
+  /** Adds the balancing steps to the layout. Returns the stance of each node for the next plan. */
   plan(before: Balancing[GroupRole] | undefined): Map<NodeId, Stance> {
     const running = [...this.#movable].filter(({ move }) => move?.isForBalance === true)
     const resting = new Map<NodeId, Stance>()
@@ -69,7 +69,9 @@ export class Balance {
     return new Map([...resting, ...this.#needs])
   }
 
-  /** A node's need ends when it has no further step and none is running. */
+  /**
+   * Takes steps for the nodes that are filling or emptying. A node's need ends when it has no further step and none is running.
+   */
   #takeSteps(running: readonly HeldGroup[]): void {
     const active = new Set(running.flatMap(({ voters, move }) => differing(voters, move?.former ?? [])))
     const open = new Set(this.#nodes.filter(({ id }) => this.#needs.has(id)))
@@ -92,7 +94,10 @@ export class Balance {
     }
   }
 
-  /** The best move with the fullest or emptiest node that has one. It does not take `node` further from the mean. */
+  /**
+   * Returns the best move between `node` and the fullest or emptiest other node that allows one. It never takes `node` further
+   * from the mean.
+   */
   #bestStep(
     node: Holder,
     need: Need | undefined,
@@ -124,7 +129,8 @@ export class Balance {
     const scale = this.#scale
     const helps = (group: HeldGroup, to: Holder): boolean =>
       scale.margin(from, to, halfOf(group)) > margins.begin && mayShift(group, from, to)
-    // The excess may be in a group that cannot split. Splits of the small ones beside it would then never end.
+    // Only a group whose split would relieve the node counts. The excess may be in a group that cannot split, and splits of the
+    // small ones beside it would then never end.
     const splittable = [...from.groups].filter(
       (group) => this.#movable.has(group) && group.units > 1 && scale.relieves(from, halfOf(group)),
     )
@@ -135,7 +141,7 @@ export class Balance {
   }
 }
 
-/** What a node gives away by a split and a move. It keeps its number of replicas. */
+/** Returns what a node gives away if the group splits and one half moves. Its number of replicas stays the same. */
 function halfOf({ bytes, load }: HeldGroup): Amount {
   return { bytes: bytes / 2, load: load / 2, count: 0 }
 }

@@ -2,34 +2,34 @@ import type { NodeId } from '../../base/util/index.ts'
 
 export type GroupRole = 'kafka' | 'redis'
 
-/** A node that no longer appears in the input was removed from the cluster. */
+/** A node, as the planner sees it. One that is missing from the input was removed from the cluster. */
 export interface PlannedNode {
   readonly id: NodeId
   readonly name: string
   /** The kinds of groups that it may hold. */
   readonly roles: readonly GroupRole[]
-  /** Empty: the node shares it with no other. */
+  /** The zone of the node. Empty counts as a zone that it shares with no other node. */
   readonly zone: string
   readonly host: string
-  /** The member of which it is a further process. Default: it is a member of its own. */
+  /** For a role process, the member that it belongs to. Default: the node is a member of its own. */
   readonly partOf?: NodeId | undefined
   readonly isDraining: boolean
-  /** It is being removed, so it loses its replicas even if no other node can take them. */
+  /** Whether the node is being removed. It then loses its replicas even if no other node can take them. */
   readonly isLeaving: boolean
-  /** Kafka clients cannot reach it, so it leads their groups only where no other voter can. */
+  /** Whether Kafka clients cannot reach the node. It then leads their groups only where no other voter can. */
   readonly lacksListener?: boolean | undefined
   /** The time since its last report. */
   readonly silentMs: number
   /** The disk space that its replicas use or could use. Undefined: unknown, which counts as enough. */
   readonly diskBytes?: number | undefined
-  /** The same for memory, which only Redis groups need. */
+  /** Like `diskBytes`, for memory, which only Redis groups need. */
   readonly memoryBytes?: number | undefined
 }
 
 export interface PlannedGroup {
   readonly number: number
   readonly role: GroupRole
-  /** During a move, those that it will have. */
+  /** The voters. During a move, those that the group will have. */
   readonly voters: readonly NodeId[]
   /** Set during a move. */
   readonly move?: RunningMove | undefined
@@ -40,15 +40,15 @@ export interface PlannedGroup {
   readonly copiesMax: number
   readonly isPinned: boolean
   readonly isSplitting: boolean
-  /** An operator has cancelled its move a short time ago. */
+  /** Whether an operator has cancelled the group's move a short time ago. */
   readonly isHeld: boolean
   /** Nodes that report, but whose replica has not run for the time after which a node is repaired. Default: none. */
   readonly broken?: readonly NodeId[]
-  /** Of one replica. */
+  /** The size of one replica. */
   readonly bytes: number
   /** Operations a second. */
   readonly load: number
-  /** The parts that a split can separate: partitions or slots. */
+  /** The number of parts that a split can separate: partitions or slots. */
   readonly units: number
   /** Its share of work that only leaders do, and that a split halves. Default: 0. */
   readonly dutyPercent?: number
@@ -66,11 +66,14 @@ export interface PlannerSettings {
   readonly splitBytes: number
   /** Operations a second. */
   readonly splitLoad: number
-  /** Only repairs, drains, full disks and changes of the number of copies move replicas. */
+  /** If true, only repairs, drains, full disks and changes of the number of copies move replicas. */
   readonly isPaused: boolean
 }
 
-/** A node takes or gives replicas until it has its share. Otherwise it rests at these levels, as shares of the mean. */
+/**
+ * What a node does for the balance. `filling`, `emptying`: it takes or gives replicas until it has its share. A list of numbers:
+ * it is at rest, and these were its levels, as shares of the mean.
+ */
 export type Stance = 'filling' | 'emptying' | readonly number[]
 
 /** What one plan passes on to the next. */
@@ -83,13 +86,13 @@ export interface PlannerInput {
   readonly nodes: readonly PlannedNode[]
   readonly groups: readonly PlannedGroup[]
   readonly settings: PlannerSettings
-  /** Of the last plan. Undefined after a failover: the running moves then tell it. */
+  /** What the last plan has passed on. Undefined after a failover, when it is derived from the running moves. */
   readonly balancing: Balancing | undefined
   /** Some measures are missing or outdated, as after a split. Nothing that depends on them begins. */
   readonly isSettling: boolean
 }
 
-/** In the order of their priority. `spread` separates replicas that share a zone or a host. */
+/** Why a replica moves, in the order of priority. `spread` separates replicas that share a zone or a host. */
 export type MoveReason = 'repair' | 'copies' | 'spread' | 'drain' | 'disk' | 'balance'
 
 /** Without `from` the group gains a replica, and without `to` it loses one. */
@@ -100,9 +103,9 @@ export interface Move {
   readonly reason: MoveReason
 }
 
-/** It may lack `to` because no node is chosen yet. */
+/** A move that cannot begin yet. It may lack `to` because no node is chosen yet. */
 export interface WaitingMove extends Move {
-  /** A sentence for the operator. */
+  /** What the move waits for, as a sentence for the operator. */
   readonly obstacle: string
 }
 
@@ -112,7 +115,7 @@ export interface Split {
 }
 
 export interface Plan {
-  /** To begin now, at most one for each group. `voters` are those after the move. */
+  /** The moves to begin now, at most one for each group. `voters` are those after the move. */
   readonly moves: readonly (Move & { readonly voters: readonly NodeId[] })[]
   readonly waiting: readonly WaitingMove[]
   /** Running moves that cannot end, and must go back. A later plan finds them another target. */

@@ -20,7 +20,7 @@ export function checkPlan(layout: Layout, { moves, splits, leaders }: Plan): voi
 }
 
 function checkMove(layout: Layout, group: HeldGroup, move: Plan['moves'][number]): void {
-  // `group.holders` has the end of the whole way, of which this move is the first step.
+  // The check uses the present voters. `group.holders` are those after all planned steps, of which this move is only the first.
   const voters = group.voters.map((id) => layout.holder(id))
   const [from, to] = [move.from, move.to].map((id) => (id === undefined ? undefined : layout.holder(id)))
   assert(from === undefined || voters.includes(from), 'a replica leaves a node that has one')

@@ -3,7 +3,7 @@ import type { GroupRole, MoveReason, PlannedGroup, PlannedNode, PlannerInput } f
 import { isAmong } from './siblings.ts'
 import { crowding } from './spread.ts'
 
-/** A node reports every second. After this time it gets no new replicas, and counts for no majority. */
+/** A node reports every second. After this long without a report it gets no new replicas, and counts for no majority. */
 export const quietMsMax = 5_000
 
 /**
@@ -22,9 +22,15 @@ export interface Holder extends PlannedNode {
   /** A dead node has been silent for the time after which it is repaired. */
   readonly state: 'live' | 'silent' | 'dead' | 'removed'
   readonly groups: Set<HeldGroup>
-  /** What the balance of each role looks at. Redis groups share the memory among themselves, and Kafka's level out the total. */
+  /**
+   * The node's amounts as the balance of each role sees them. That of Redis counts only Redis groups, which share the memory.
+   * That of Kafka counts all groups, so that Kafka's level out the total.
+   */
   readonly levels: Readonly<Record<GroupRole, Amount>>
-  /** The same in bytes, with all that comes and nothing that goes: a move may begin before an earlier one has freed space. */
+  /**
+   * The bytes of `levels`, with all replicas that come and without subtracting those that go: a move may begin before an earlier
+   * one has freed space.
+   */
   readonly peaks: Record<GroupRole, number>
 }
 
@@ -43,7 +49,7 @@ export interface Step {
 
 /** Where the replicas will be once the running moves and all `steps` have ended. */
 export class Layout {
-  /** Without the removed ones. */
+  /** The nodes of the cluster, without the removed ones. */
   readonly nodes: readonly Holder[]
   readonly groups: readonly HeldGroup[]
   readonly steps: Step[] = []
@@ -105,7 +111,7 @@ export function mayKeep(node: PlannedNode, role: GroupRole): boolean {
   return node.roles.includes(role) && !node.isDraining && !node.isLeaving
 }
 
-/** Those that the clients of the role can reach, or all if there is none. */
+/** Returns the nodes that the clients of the role can reach, or all if there is none. */
 export function reachable<Node extends PlannedNode>(
   nodes: readonly Node[],
   role: GroupRole,
@@ -127,7 +133,7 @@ export function hasRoom(node: Holder, role: GroupRole, bytes: number, share: num
   )
 }
 
-/** Whether a replica on `to`, in place of that on `from`, would count beside the others. */
+/** Whether a replica on `to`, in place of that on `from`, would be on a member that has no other replica of the group. */
 export function isNewCopy(group: HeldGroup, from: Holder | undefined, to: Holder): boolean {
   return !to.groups.has(group) && !isAmong(to, replaced(group.holders, from, undefined))
 }

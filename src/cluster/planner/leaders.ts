@@ -7,7 +7,7 @@ export interface LedGroup {
   readonly leader: NodeId | undefined
   /** The nodes that may lead it. Default: all. */
   readonly candidates?: readonly NodeId[]
-  /** Partitions or slots, as a measure of its work that has no noise. */
+  /** The number of the group's partitions or slots, as a measure of its work that has no noise. */
   readonly units: number
   /** Operations a second. Default: 0. */
   readonly load?: number
@@ -15,7 +15,7 @@ export interface LedGroup {
 
 interface Leader {
   readonly id: NodeId
-  /** The groups that it may lead. */
+  /** The leaderships that this node may hold. */
   readonly seats: Seat[]
   count: number
   units: number
@@ -115,14 +115,16 @@ function evenOutCounts(leaders: readonly Leader[]): boolean {
 }
 
 /**
- * The best offer leaves the smallest sum of squares of units. If that makes no difference, few units move, and not the first
- * group, which has the most to take over.
+ * Ranks a leadership that `to` could take; lower is better. The best one comes from the node that leads most groups, and leaves
+ * the smallest sum of squares of units. On a tie, few units move, and not the first group, which has the most to take over.
  */
 function rankOfOffer({ group: { units, number }, holder }: Seat, to: Leader): number[] {
   return [-(holder?.count ?? 0), units * (units + to.units - (holder?.units ?? 0)), units, -number]
 }
 
-/** Relieves one node that leads too much load, by a gift or an exchange that leaves the counts as even as they are. */
+/**
+ * Relieves one node that leads too much load, by handing over or exchanging a group so that the counts stay as even as they are.
+ */
 function evenOutLoad(leaders: readonly Leader[]): boolean {
   const mean = leaders.reduce((sum, { load }) => sum + load, 0) / leaders.length
   const slack = Math.max(loadSlack.share * mean, loadSlack.min)

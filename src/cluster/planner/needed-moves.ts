@@ -53,7 +53,10 @@ export class NeededMoves {
     for (const node of nodes) this.#relieveDisk(node)
   }
 
-  /** With so many silent nodes, the network is the likely cause, and copies would only overload the rest. */
+  /**
+   * Replaces the replicas on nodes that are not live. `pause` is set while very many nodes are silent: the network is then the
+   * likely cause, and copying would only overload the rest.
+   */
   #repair(group: HeldGroup, pause: string | undefined): void {
     const seconds = Math.round(this.#settings.repairAfterMs / 1_000)
     for (const from of group.holders.filter(({ state }) => state !== 'live')) {
@@ -66,7 +69,7 @@ export class NeededMoves {
     }
   }
 
-  /** Stored placements can have two replicas in the processes of one member. */
+  /** Moves or drops one of two replicas that are in the processes of one member, which stored placements can have. */
   #separateSiblings(group: HeldGroup): void {
     const { holders, copies } = group
     const from = holders.findLast((holder) => isAmong(holder, replaced(holders, holder, undefined)))
@@ -89,7 +92,10 @@ export class NeededMoves {
     }
   }
 
-  /** A silent node may not have told its zone, so its groups wait. */
+  /**
+   * Moves a replica that shares its zone or host with another. A group with a silent node waits, because that node may not have
+   * reported its zone.
+   */
   #spread(group: HeldGroup): void {
     if (
       group.isPinned ||
@@ -132,7 +138,9 @@ export class NeededMoves {
     if (group !== undefined) this.#layout.take({ group, from, to: undefined, reason: 'disk', obstacle })
   }
 
-  /** Returns whether the step is possible. */
+  /**
+   * Adds the step that replaces the replica on `from`, or adds a replica without `from`. Returns whether the step is possible.
+   */
   #replace(group: HeldGroup, from: Holder | undefined, reason: MoveReason): boolean {
     const isSpare = from !== undefined && group.holders.length > group.copiesMax
     const fits = (node: Holder): boolean => hasRoom(node, group.role, group.bytes, spaceLevels.urgent)
@@ -183,7 +191,7 @@ export class NeededMoves {
     )
   }
 
-  /** As it is now, before any step. */
+  /** Whether the group has a live majority now, before any planned step. */
   #hasMajority(group: HeldGroup): boolean {
     const running = group.voters.filter(
       (id) => this.#layout.holder(id).state === 'live' && !group.broken?.includes(id),

@@ -46,7 +46,7 @@ export function placeNewGroups(
   const held = new Map<NodeId, number>()
   const hold = (id: NodeId): void => void held.set(id, (held.get(id) ?? 0) + 1)
   for (const group of groups) group.voters.forEach(hold)
-  // Lots break ties, so that a node shares its groups with many others, which can all help to rebuild it.
+  // Random numbers break ties, so that a node shares its groups with many others, which can all help to rebuild it.
   const random = new SeededRandom(groups.length)
   const added = Array.from({ length: count }, (_, number) => {
     const chosen = [...included]

@@ -18,7 +18,7 @@ import { placeLeaders } from './leaders.ts'
 import { NeededMoves } from './needed-moves.ts'
 import { wantedSplits } from './splits.ts'
 
-/** As source or target. The same limit holds for splits. */
+/** The most moves that a node takes part in at a time, as source or target. The same limit holds for splits. */
 const movesPerNodeMax = 2
 /** A target that restarts keeps what it has copied, so a move waits this long for it. */
 const targetSilentMsMax = 60_000
@@ -95,7 +95,7 @@ class Starts {
 
   move(step: Step): void {
     const { group, from, to, reason } = step
-    // A target that fails has a reversal instead.
+    // A replica that is still joining is not moved on. If that target fails, its move is reversed instead.
     if (from !== undefined && group.move?.joining.includes(from.id) === true) return
     const move: Move = { group: group.number, from: from?.id, to: to?.id, reason }
     const workers = to === undefined ? [] : this.#workers(group, from === undefined ? [to] : [to, from])
@@ -123,14 +123,17 @@ class Starts {
     const isOptional = reason === 'balance' || reason === 'spread'
     if (isOptional && this.#isPaused) return 'balancing is paused'
     if (group.isHeld) return 'a move of the group was cancelled a short time ago'
-    // A split that cannot begin must not cost the group a copy. One that has begun delays the move by itself.
+    // Only a repair goes before a split: a split that cannot begin must not cost the group a copy. One that has begun delays the
+    // move by itself.
     if (group.isSplitting && reason !== 'repair') return 'the group splits first'
     if (group.move !== undefined) return 'another move of the group comes first'
     const silent = this.#holders(group.voters).find(({ state }) => state !== 'live')
     return isOptional && silent !== undefined ? `${silent.name} is silent` : this.#taken.get(group)
   }
 
-  /** The nodes whose limit a move between `ends` counts for. If there is no live source, a remaining voter stands in. */
+  /**
+   * Returns the nodes against whose limit a move between `ends` counts. Without a live source, a remaining voter sends the data.
+   */
   #workers(group: HeldGroup, ends: readonly Holder[]): Holder[] {
     const live = ends.filter(({ state }) => state === 'live')
     const staying = this.#holders(group.voters).filter(
@@ -180,7 +183,10 @@ function changedLedLoads({
   return isSame ? undefined : led
 }
 
-/** A leader that is silent for a short time keeps its groups: others stand in by election until it is back. */
+/**
+ * Returns the groups that need another leader after `moves`. A leader that is silent for a short time keeps its groups, which
+ * elect others until it is back.
+ */
 function leadersAfter(
   layout: Layout,
   moves: Plan['moves'],
@@ -209,7 +215,7 @@ function leadersAfter(
   const ofRedis = placeLeaders(redis, nodesOf('redis'))
   const settled = redis.flatMap((group) => {
     const leader = ofRedis.get(group.number) ?? group.leader
-    // Slots and partitions do not compare.
+    // Redis groups count with no units among Kafka's, because slots and partitions are not comparable.
     return leader === undefined ? [] : [{ ...group, leader, candidates: [leader], units: 0 }]
   })
   return new Map([

@@ -8,7 +8,7 @@ import { isAmong, memberCount } from './siblings.ts'
 
 type Cluster = Pick<PlannerInput, 'nodes' | 'groups' | 'settings'>
 
-/** `copies` for all groups that have no number of their own. */
+/** Checks a new default of `copies`, for all groups that have no number of their own. */
 export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): string | undefined {
   const roles = new Set(groups.map(({ role }) => role))
   for (const role of roles.size > 0 ? roles : new Set(nodes.flatMap((node) => node.roles))) {
@@ -19,8 +19,8 @@ export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): str
 }
 
 /**
- * `isRemoval`: the node then leaves the cluster. If it is silent, its groups may be left with too few copies, because they have
- * lost this one already, and its replacement may need its address. The role processes of a member go with it.
+ * Checks the drain of a node, with its role processes. `isRemoval`: the node then leaves the cluster. If it is silent, its groups
+ * may be left with too few copies, because they have lost this one already, and its replacement may need its address.
  */
 export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean): string | undefined {
   const layout = new Layout(cluster)

@@ -4,6 +4,7 @@ import { type Amount, type Holder, hasRoom, spaceLevels } from './layout.ts'
 const mebibyte = 1024 * 1024
 
 /**
+ * The measures by which nodes are compared.
  * - `weight`: its part in the imbalance. Bytes come first, because they fill disks and are the most costly to correct.
  * - `unitMin`: below this mean the measure fades, so that a few bytes or requests decide nothing.
  * - `band`, `bandMin`: a node is uneven when it differs from the mean by more than this share, and by more than this amount.
@@ -14,7 +15,9 @@ const measures = [
   { name: 'load', weight: 2, unitMin: 200, band: 0.3, bandMin: 1_000, noise: 0.4 },
   { name: 'count', weight: 1, unitMin: 1, band: 0.25, bandMin: 0, noise: 0.1 },
 ] as const
-/** A split lasts for ever, so it needs a node that is this far outside the band, and halves of this share of the mean. */
+/**
+ * A split cannot be undone. So it needs a node that is this share of the mean outside the band, and halves of at least that size.
+ */
 const overload = 0.05
 
 /**
@@ -40,7 +43,7 @@ export class Scale {
     return this.excessFor(node, this.#units)
   }
 
-  /** The same in the measures that `amount` consists of. */
+  /** Like `excess`, but each measure is weighted by its part in `amount`. */
   excessFor(node: Holder, amount: Amount): number {
     const level = node.levels[this.#role]
     return this.#average(amount, (name) => level[name] - this.#means[name])
@@ -66,7 +69,10 @@ export class Scale {
     })
   }
 
-  /** What `hasChanged` compares. It begins with the things besides the measures that decide whether the node can balance. */
+  /**
+   * Returns the levels of a node for `hasChanged`. The first number encodes what else decides whether it can balance: its pinned
+   * groups and its free space.
+   */
   levelsOf(node: Holder): number[] {
     const level = node.levels[this.#role]
     const isRoomy = hasRoom(node, this.#role, this.#means.bytes / this.#units.count, spaceLevels.roomy)

@@ -14,7 +14,7 @@ export function isAmong(node: Process, others: readonly Process[]): boolean {
   return others.some((other) => memberOf(other) === memberOf(node))
 }
 
-/** Siblings count once. */
+/** Returns the number of members that these nodes belong to, so siblings count once. */
 export function memberCount(nodes: readonly Process[]): number {
   return new Set(nodes.map(memberOf)).size
 }

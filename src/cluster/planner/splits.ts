@@ -2,13 +2,18 @@ import type { GroupRole, PlannerSettings, Split } from './contract.ts'
 import type { HeldGroup, Layout } from './layout.ts'
 import { amountOf, Scale } from './scale.ts'
 
-/** With fewer groups than this for each node, the leaders cannot be spread. More cost a request more log entries. */
+/** With fewer groups than this for each node, the leaders cannot be spread. More groups would cost a request more log entries. */
 const groupsPerNodeMin = 2
-/** A group may have the duties of this many nodes. So small clusters keep one coordinator, with which transactions cost less. */
+/**
+ * A group splits when its duties equal the fair share of more than this many nodes. So small clusters keep one coordinator, with
+ * which transactions cost less.
+ */
 const dutyNodesMax = 5
-/** Groups never merge, and each replica costs memory and heartbeats. */
+/** The most replicas for each node that splits may lead to. Groups never merge, and each replica costs memory and heartbeats. */
 const replicasPerNodeMax = 100
-/** A Redis shard is saved, loaded and moved as a whole, and one thread serves it. */
+/**
+ * A Redis group splits at this size at the latest, because it is saved, loaded and moved as a whole, and one thread serves it.
+ */
 const redisBytesMax = 256 * 1024 * 1024
 
 /** The groups of one role that should split, the most urgent first. `coarse` are those that keep the nodes uneven. */
@@ -39,7 +44,7 @@ export function wantedSplits(
     if (splits.has(group)) continue
     if (groups.length + running + splits.size < groupsPerNodeMin * nodes.length) splits.set(group, 'few')
   }
-  // Any other split may already make the groups fine enough.
+  // Splits for balance wait for all others, which may already make the groups small enough.
   if (splits.size + running > 0) return splits
   return new Map(splittable.filter((group) => coarse.has(group)).map((group) => [group, 'uneven']))
 }

@@ -2,7 +2,7 @@ import type { PlannedNode } from './contract.ts'
 
 export type Location = Pick<PlannedNode, 'zone' | 'host'>
 
-/** More than a group has replicas, so one shared zone outweighs any number of shared hosts. */
+/** The cost of a shared zone. It exceeds the replicas of any group, so one shared zone outweighs any number of shared hosts. */
 const zoneCost = 1_000
 
 /** How badly a replica on `node` fits to those on `others`. 0: it shares neither a zone nor a host with them. */

@@ -72,7 +72,7 @@ export async function dispatch(
 export class NodeRpc {
   readonly #peers: PeerRpc
   readonly #handlers = new Map<number, KindHandler>()
-  /** The kinds with a provisional handler, and who waits for the final one. */
+  /** The kinds that have a provisional handler, each with the callback that waits for the final one. */
   readonly #awaited = new Map<number, (handler: KindHandler) => void>()
 
   constructor(peers: PeerRpc) {

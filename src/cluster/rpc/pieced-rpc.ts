@@ -5,7 +5,7 @@ import { type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from './node-rpc.ts
 import { fetchInPieces, isReference, type SendStep, sendInPieces, wholeBytesMax } from './pieces.ts'
 import { Transfers } from './transfers.ts'
 
-/** The steps of a transfer never reach a `NodeRpc`, so their kind is not among its own. */
+/** The kind of the steps of a transfer. They never reach a `NodeRpc`, so it is not among `rpcKinds`. */
 const piecesKind = 255 as RpcKind
 /** Messages of the kinds up to this one are never sent in pieces. */
 const wholeKindMax = rpcKinds.redisBackup
@@ -28,7 +28,7 @@ export class PiecedRpc implements PeerRpc {
     this.#newId = newId
   }
 
-  /** `timeoutMs` holds for each piece. One more error: `request-too-large`. */
+  /** Like `PeerRpc.call`, but `timeoutMs` holds for each piece, and a further error is `request-too-large`. */
   call(to: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     if (kindOf(request) <= wholeKindMax) return this.#peers.call(to, request, options)
     const send: SendStep = (body, runsHandler) =>

@@ -6,17 +6,17 @@ export const pieceBytes: number = 1024 * 1024
 /** A larger message travels in pieces. */
 export const wholeBytesMax: number = 4 * pieceBytes
 export const messageBytesMax: number = 160 * pieceBytes
-/** So many pieces of one message are on their way at a time. */
+/** How many pieces of one message are in flight at a time. */
 const windowSize = 4
 
-/** The numbers are in the messages between nodes. */
+/** The steps of a transfer. The numbers are in the messages between nodes, so they never change. */
 export const pieceSteps = { open: 1, put: 2, run: 3, get: 4, close: 5 } as const
 
-/** Begins a response that only refers to the real one. */
+/** The first bytes of a response that only refers to the real one. */
 const referenceMark = Uint8Array.of(0xff, 0x70, 0x69, 0x65, 0x63, 0x65, 0x73, 0xff)
 const referenceBytes = referenceMark.length + 12
 
-/** Sends the body of one step. Only the step that runs the handler must not be retried against the caller's wish. */
+/** Sends the body of one step. Only the step that runs the handler obeys the caller's `isSentOnce`; the others may be retried. */
 export type SendStep = (body: Uint8Array, runsHandler: boolean) => Promise<Uint8Array>
 
 /** Shape: `mark | u64 transfer | u32 size`. */
@@ -51,7 +51,7 @@ export async function sendInPieces(send: SendStep, request: Uint8Array): Promise
   }
 }
 
-/** The response that a reference stands for. The handler has run, so no error may say that nothing was done. */
+/** Fetches the response that a reference stands for. The handler has run, so no error may say that nothing was done. */
 export async function fetchInPieces(send: SendStep, reference: Uint8Array): Promise<Uint8Array> {
   const reader = new ByteReader(reference, referenceMark.length)
   const [id, size] = [reader.u64(), reader.u32()]
@@ -71,7 +71,7 @@ export async function fetchInPieces(send: SendStep, reference: Uint8Array): Prom
   }
 }
 
-/** To the caller, a message that is lost in part is like one that is lost as a whole. */
+/** Returns the error for a message that is lost in part. It is `timeout`, as for one that is lost as a whole. */
 export function lostError(text: string): QuorateError {
   return new QuorateError('timeout', text)
 }

@@ -12,16 +12,16 @@ import {
 
 const heldBytesMax = 3 * messageBytesMax
 const transferCountMax = 1_024
-/** A transfer without a step for so long is dropped: its caller has gone, or has used the response to a duplicate. */
+/** A transfer without a step for this long is dropped: its caller has gone, or has used the response to a duplicate. */
 const idleMsMax = 10_000
 
 interface Transfer {
   readonly size: number
-  /** Empty for a request before its first piece and after its last step. */
+  /** The message. For a request, it is empty before the first piece and after the last step. */
   bytes: Uint8Array
   /** The offsets of the pieces of a request that have not arrived. */
   readonly missing: Set<number>
-  /** The duplicates of a request share one run of the handler. */
+  /** The response to a request. Duplicates of its `run` step share it, so the handler runs once. */
   response?: Promise<Uint8Array>
   isRunning: boolean
   usedMs: number
@@ -44,7 +44,7 @@ export class Transfers {
     this.#handle = handle
   }
 
-  /** The response itself, or a reference if it is large or looks like one. */
+  /** Returns the response itself, or keeps it and returns a reference if it is large or looks like a reference. */
   offer(response: Uint8Array): Uint8Array {
     const size = response.length
     if (size <= wholeBytesMax && !isReference(response)) return response
@@ -85,7 +85,9 @@ export class Transfers {
     for (const [id, transfer] of this.#transfers) this.#drop(id, transfer)
   }
 
-  /** It takes no memory yet, because nobody continues the transfer that a duplicate opens. */
+  /**
+   * Opens a transfer and returns its id. No memory is allocated yet, because a duplicate opens a transfer that nobody continues.
+   */
   #open(size: number): Uint8Array {
     if (size > messageBytesMax) throw new QuorateError('request-too-large', 'the RPC is too large')
     const id = this.#add(size, emptyBytes)

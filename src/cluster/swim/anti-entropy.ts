@@ -12,11 +12,11 @@ import { isFading, learnState, positionOf } from './view.ts'
 
 /** Digests in a routine comparison, and in one that follows because something differs. */
 const digestsMax = { routine: 8, thorough: 40 }
-/** Every so many comparisons are with a seed or a failed member, so that the sides of a healed network partition merge. */
+/** One in this many comparisons is with a seed or a failed member, so that the sides of a healed network partition merge. */
 const reunionInterval = 4
-/** In a larger cluster, the others get a pushed state from these members. */
+/** The most members that get a pushed state directly. In a larger cluster, the others get it from these. */
 const pushesMax = 32
-/** The rest of the bodies, apart from digests and states. */
+/** The size of a `compare` and of an `update` body without its digests and states. */
 const compareHeadBytes = 24
 const updateHeadBytes = 16
 
@@ -102,7 +102,7 @@ function digestOf({ record, entries }: Member): Digest {
   return { id, generation, incarnation, status, version: entries.version }
 }
 
-/** Another member that is alive. Now and then, or when there is none, a failed one or a seed. */
+/** Chooses another member that is alive. Now and then, or when there is none, it chooses a failed one or a seed. */
 function choosePartner(core: Core): Partner | undefined {
   const others = othersAlive(core).map((member) => member.record)
   if (others.length > 0 && core.compareCount % reunionInterval !== 0) return sample(core, others, 1)[0]
@@ -132,7 +132,7 @@ function sendCompare(core: Core, partner: Partner, countMax: number): void {
   send(core, partner, { kind: 'compare', first, end: core.compareFrom, digests, checksum: checksumOf(core) })
 }
 
-/** Covers the membership, but neither suspicions nor entries, which change all the time. */
+/** Returns a checksum of the membership. It leaves out suspicions and entries, which change all the time. */
 function checksumOf(core: Core): number {
   const writer = new ByteWriter(core.ids.length * 20)
   for (const id of core.ids) {
@@ -148,8 +148,8 @@ function checksumOf(core: Core): number {
 }
 
 /**
- * Sends as many states as fit, in the order of ids. The receiver asks for the others, or else for what comes after
- * `rest`.
+ * Sends as many states as fit, in the order of ids. The receiver then compares again from the first state that did not fit, or
+ * else from `rest`.
  */
 function sendUpdate(
   core: Core,
@@ -169,7 +169,7 @@ function sendUpdate(
   let next = rest
   for (const { member, since } of deltas) {
     const whole = stateOf(core, member, since)
-    // A state that fits into no message begins with its oldest entries. The next comparison finds that more are missing.
+    // A state that fits into no message is cut to its oldest entries. The next comparison finds that more are missing.
     const state = states.length === 0 ? shorten(whole, bytesLeft) : whole
     const size = sizeOfState(state)
     if (size > bytesLeft) {
@@ -184,7 +184,7 @@ function sendUpdate(
 
 function stateOf(core: Core, member: Member, since: number): MemberState {
   const { entries } = member
-  // Entries beyond a gap are known here too, but the receiver must not take them for everything up to there.
+  // Entries after a gap in the versions are left out, or the receiver would conclude that it has everything up to them.
   const known = entries.after(since).filter((entry) => entry.version <= entries.version)
   return { record: recordOf(core, member), since, version: Math.max(since, entries.version), entries: known }
 }

@@ -298,7 +298,7 @@ function readId(reader: ByteReader): NodeId {
   return id
 }
 
-/** Leaves room to raise it: a later start takes the next one. */
+/** Reads a generation, and refuses one so large that a later start could not raise it. */
 function readGeneration(reader: ByteReader): number {
   const generation = reader.varint()
   return generation < generationEnd ? generation : refuse(`a generation is ${generation}`)
@@ -317,7 +317,7 @@ function readString(reader: ByteReader, what: string, bytesMax: number): string 
   return utf8Decode(bytes) ?? refuse(`${what} is not valid UTF-8`)
 }
 
-/** The count is not trusted with memory: each element takes at least a byte of the message. */
+/** Reads a list. The count is checked before anything is allocated: each element takes at least a byte of the message. */
 function readList<Value>(reader: ByteReader, read: (reader: ByteReader) => Value): Value[] {
   const count = reader.varint()
   if (count > reader.remaining) refuse(`a list of ${count} elements has ${reader.remaining} bytes`)

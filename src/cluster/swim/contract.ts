@@ -172,7 +172,7 @@ export interface GossipTimings {
   readonly forgetMs: number
 }
 
-/** For members in one region. Between distant ones, a ping and its ack must fit into `pingTimeoutMs`. */
+/** The timings for members in one region. Between distant ones, `pingTimeoutMs` must be longer than a ping and its ack take. */
 export const defaultTimings: GossipTimings = {
   periodMs: 1000,
   pingTimeoutMs: 300,
@@ -182,7 +182,7 @@ export const defaultTimings: GossipTimings = {
 
 export interface GossipOptions {
   readonly cluster: ClusterId
-  /** Belongs to the data directory: a member that lost its data has a new one. */
+  /** The id of this member. It belongs to the data directory, so a member that lost its data has a new one. */
   readonly id: NodeId
   /**
    * Greater than at any earlier start: the wall clock at the start in milliseconds, or the last generation + 1 when that
@@ -197,7 +197,7 @@ export interface GossipOptions {
   /** Whether a member counts for the split rule, and may coordinate. Default: all. */
   readonly isCounted?: ((id: NodeId) => boolean) | undefined
   readonly timings: GossipTimings
-  /** Members that are known at the same time, with those that ended. */
+  /** The most members that are known at a time, including those that have ended. */
   readonly membersMax: number
   readonly random: SeededRandom
 }

@@ -24,11 +24,11 @@ import { isEnded } from './records.ts'
 const slownessMax = 8
 
 export interface Member {
-  /** Its `endedSeconds` is 0; `endedMs` has the time. */
+  /** The member's record. Its `endedSeconds` is always 0, because `endedMs` has the time. */
   record: MemberRecord
   /** When it ended, by this member's clock. Undefined while it has not. */
   endedMs: number | undefined
-  /** When this start of it was first seen with its present status here. */
+  /** When this generation of the member was first seen here with its present status. */
   sinceMs: number
   gaps: GapHistory
   entries: EntryTable

@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/index.ts'
 
 const gapsMax = 64
-/** The expected gap stands in for gaps that are missing to this number. */
+/** While fewer gaps than this are known, the expected gap is used for each missing one. */
 const gapsTrusted = 8
 
 /**
@@ -33,12 +33,12 @@ export class GapHistory {
     this.#next = (this.#next + 1) % gapsMax
   }
 
-  /** This member itself was paused for so long: that silence was not the other's. */
+  /** Excuses `pausedMs` of silence, because this member itself was paused for that long. */
   excuse(pausedMs: number): void {
     this.#lastMs += pausedMs
   }
 
-  /** `expectedMs` is the mean gap of the pings alone, which grows with the cluster. */
+  /** Returns phi for the present silence. `expectedMs` is the mean gap of the pings alone, which grows with the cluster. */
   phi(nowMs: number, expectedMs: number): number {
     const { mean, deviation } = this.#distribution(expectedMs)
     const y = (nowMs - this.#lastMs - mean) / deviation
@@ -53,7 +53,8 @@ export class GapHistory {
     const count = this.#gaps.length + missing
     let sum = missing * expectedMs
     for (const gap of this.#gaps) sum += gap
-    // News causes bursts of messages, above all while members start. Only the pings go on.
+    // The mean is at least that of the pings. Bursts of other messages, above all while members start, shorten the gaps only for
+    // a while.
     const mean = Math.max(sum / count, expectedMs)
     let squares = missing * (mean - expectedMs) ** 2
     for (const gap of this.#gaps) squares += (gap - mean) ** 2

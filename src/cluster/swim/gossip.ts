@@ -28,16 +28,16 @@ import { endSuspicions, forget, learn, learnEntry, setRecord } from './view.ts'
 
 /** Members that are told directly that this one leaves. */
 const farewellCount = 8
-/** Members whose addresses outlive a very long pause. */
+/** How many addresses of members are kept as contacts after a very long pause. */
 const contactsMax = 16
-/** All entries of a member together, so that its state fits into one message. */
+/** The size limit for all entries of a member together, so that its state fits into one message. */
 const entriesBytesMax = 800
 /**
- * A member that has missed so many pings in a row, or one for each member, is isolated. With more than half of the members
+ * A member that has missed this many pings in a row, or one for each member, is isolated. With more than half of the members
  * in reach, six misses in a row have a chance below one in sixty.
  */
 const missedPingsMax = 6
-/** A member without contact takes itself for the only one after so many periods. */
+/** A member without contact takes itself for the only one after this many periods. */
 const lonelyPeriods = 5
 
 /** One member of the cluster at its start. It does nothing before the first `tick`. */
@@ -112,21 +112,21 @@ function beginAnew(core: Core): void {
 function deadlineOf(core: Core): number {
   let deadlineMs = Math.min(probingDeadline(core), core.nextCompareMs)
   for (const suspicion of core.suspicions.values()) deadlineMs = Math.min(deadlineMs, suspicion.deadlineMs)
-  // Another accuser may have ended a suspicion in the past. That does not make this member late.
+  // A further accuser can move the deadline of a suspicion into the past. That must not look like a pause of this member.
   return Math.max(deadlineMs, core.nowMs)
 }
 
 function tick(core: Core): void {
   if (core.nextCompareMs <= core.nowMs) forgetEnded(core)
   tickProbing(core)
-  // After the probe: with one more accuser, the suspicion timeout may have passed already.
+  // This follows the probe, because with one more accuser the suspicion timeout may have passed already.
   endSuspicions(core)
   tickAntiEntropy(core)
 }
 
 /**
  * Garbage-collects old tombstones. A side that the split rule stops keeps those of failed members: a minority would otherwise
- * become a whole cluster by waiting. They count as failed later than they did, so that new members learn of them too.
+ * become a whole cluster by waiting. Their time of failure is moved forward, so that they are still spread to new members.
  */
 function forgetEnded(core: Core): void {
   const { forgetMs } = core.options.timings
@@ -224,7 +224,7 @@ function remove(core: Core, id: NodeId): void {
     throw new QuorateError('member-not-found', 'only another known member can be removed')
   }
   learn(core, { ...member.record, status: 'removed', accusers: [], endedSeconds: 0 })
-  // If it still runs, it learns that it is no longer a member.
+  // The ping tells the member of its removal, if it still runs.
   send(core, member.record, { kind: 'ping', sequence: takeSequence(core) })
 }
 

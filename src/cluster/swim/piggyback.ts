@@ -17,7 +17,7 @@ interface Item {
   sentCount: number
 }
 
-/** No update is smaller. */
+/** The size of the smallest update. */
 const piggybackBytesMin = 14
 
 /**

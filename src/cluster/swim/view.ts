@@ -105,8 +105,8 @@ export function positionOf(core: Core, id: NodeId): number {
 }
 
 /**
- * The record of an ended member is a tombstone, and is spread only in the first part of its life. A member that has just
- * forgotten one would otherwise learn it again from one that is about to forget it, without end.
+ * Whether a tombstone is near the end of its life, when it is not spread any more. A member that has just forgotten it would
+ * otherwise learn it again from one that is about to forget it, without end.
  */
 export function isFading(core: Core, endedMs: number | undefined): boolean {
   return endedMs !== undefined && core.nowMs - endedMs > core.options.timings.forgetMs * (7 / 8)
@@ -163,7 +163,7 @@ function newGaps(core: Core): GapHistory {
   return new GapHistory(core.options.timings.periodMs, core.nowMs)
 }
 
-/** The same standing from another source. */
+/** Merges a record that has the same standing as the known one: its accusers, or its time of ending. */
 function merge(core: Core, member: Member, record: MemberRecord): void {
   const { id, accusers } = member.record
   if (record.status === 'suspected') {
