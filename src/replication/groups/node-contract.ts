@@ -13,7 +13,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from './contract/index.ts'
-import type { MeasuredDisk, SickNodes, Transfers } from './host/index.ts'
+import type { MeasuredDisk, DegradedNodes, Transfers } from './host/index.ts'
 import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
 import type { Peers } from './peers/index.ts'
 import type { NodeDamage } from './recovery/index.ts'
@@ -109,7 +109,7 @@ export interface QuorateNode<Result> {
    * Sets which nodes are degraded, until the next call. The leadership of this node's groups moves to less degraded nodes, and
    * never to a degraded one.
    */
-  avoidAsLeaders(nodes: SickNodes): void
+  avoidAsLeaders(nodes: DegradedNodes): void
   /**
    * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
    * `cluster-version-too-low`, which names the members with an older build; those of a change of members.

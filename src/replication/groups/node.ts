@@ -45,7 +45,7 @@ import {
   storedGroups,
   writeIdentity,
 } from './directory/index.ts'
-import { GroupHost, groupLogger, type MeasuredDisk, type SickNodes } from './host/index.ts'
+import { GroupHost, groupLogger, type MeasuredDisk, type DegradedNodes } from './host/index.ts'
 import {
   type CatalogedGroups,
   configurationOf,
@@ -264,8 +264,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.#host.disk.measured?.isShort === true
   }
 
-  avoidAsLeaders(nodes: SickNodes): void {
-    this.#host.sickNodes = nodes
+  avoidAsLeaders(nodes: DegradedNodes): void {
+    this.#host.degradedNodes = nodes
   }
 
   fail(error: unknown): void {

@@ -55,7 +55,7 @@ export interface MeasuredDisk {
 }
 
 /** The severity of each node: how much worse than a healthy node it would lead. 0: no worse. */
-export interface SickNodes {
+export interface DegradedNodes {
   /** The severity of this node. It hands its leaderships to nodes with a lower one. */
   readonly ownSeverity: number
   severityOf(id: NodeId): number
@@ -81,7 +81,7 @@ export class GroupHost {
   isOldCopy = false
   /** The part of its usual caches that each group may use; see `memoryShareOf`. */
   memoryShare = 1
-  sickNodes: SickNodes = { ownSeverity: 0, severityOf: () => 0 }
+  degradedNodes: DegradedNodes = { ownSeverity: 0, severityOf: () => 0 }
   /** How often the groups were asked to release their log. */
   shortenings = 0
   /** Called before the groups get their ticks. */

@@ -12,7 +12,7 @@ export {
   GroupHost,
   type HostedGroup,
   type MeasuredDisk,
-  type SickNodes,
+  type DegradedNodes,
 } from './group-host.ts'
 export { groupLogger } from './group-logger.ts'
 export { MoveCopy, type Transfers } from './move-pace.ts'

@@ -40,7 +40,7 @@ export interface GroupBasics {
     | 'appliedBytes'
     | 'snapshotCost'
     | 'isOldCopy'
-    | 'sickNodes'
+    | 'degradedNodes'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel'>
   /**

@@ -121,7 +121,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#leadership = new LeadershipTransfer({
       ...context,
       waiters: this.#appliedWaiters,
-      sickNodes: () => context.host.sickNodes,
+      degradedNodes: () => context.host.degradedNodes,
     })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
     this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })

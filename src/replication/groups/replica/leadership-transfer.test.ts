@@ -28,7 +28,7 @@ function leaderWith(
     raft,
     group: 2,
     limits: defaultGroupLimits,
-    sickNodes: () => ({ ownSeverity: 0, severityOf: () => 0 }),
+    degradedNodes: () => ({ ownSeverity: 0, severityOf: () => 0 }),
     ...more,
   } as unknown as LeadershipTransferOptions
   const transfer = new LeadershipTransfer(options)
@@ -36,7 +36,7 @@ function leaderWith(
     for (let i = 0; i < count; i++) {
       ticks++
       if (leaving === undefined) transfer.tickTowards(preferred)
-      transfer.tickSick(
+      transfer.tickDegraded(
         raft.configuration.voters.filter((id) => id !== leaving),
         preferred,
       )
@@ -71,7 +71,7 @@ test('a node that cannot keep the leadership gets it ever more rarely, and that 
   assert.equal(leader.attempts.at(-1), '3 at 32')
 })
 
-interface SickCase {
+interface DegradedCase {
   /** Of the nodes 1, 2 and 3. */
   readonly severities: readonly number[]
   /** Default: 1, the leader. */
@@ -82,16 +82,16 @@ interface SickCase {
   readonly group?: number
 }
 
-const sickCases: readonly (readonly [claim: string, given: SickCase, attempts: readonly string[]])[] = [
-  ['a sick leader hands over, and tries ever more rarely', { severities: [1, 0, 0] }, ['2 at 2', '2 at 6']],
+const degradedCases: readonly (readonly [claim: string, given: DegradedCase, attempts: readonly string[]])[] = [
+  ['a degraded leader hands over, and tries ever more rarely', { severities: [1, 0, 0] }, ['2 at 2', '2 at 6']],
   ['its next group goes to the next node', { severities: [1, 0, 0], group: 3 }, ['3 at 2', '3 at 6']],
   ['the preferred node comes first', { severities: [1, 0, 0], preferred: 3n }, ['3 at 2', '3 at 6']],
-  ['another sick node is passed over', { severities: [2, 1, 0], preferred: 2n }, ['3 at 2', '3 at 6']],
+  ['another degraded node is passed over', { severities: [2, 1, 0], preferred: 2n }, ['3 at 2', '3 at 6']],
   ['so is one that is behind', { severities: [1, 0, 0], behind: 2n }, ['3 at 2', '3 at 6']],
   ['and one without clients', { severities: [1, 0, 0], unserving: 2n }, ['3 at 2', '3 at 6']],
   ['and one that leaves the group', { severities: [1, 0, 0], leaving: 2n }, ['3 at 2', '3 at 6']],
-  ['a node that is less sick will do', { severities: [2, 2, 1] }, ['3 at 2', '3 at 6']],
-  ['a sick node does not get its group back', { severities: [0, 1, 0], preferred: 2n }, []],
+  ['a node that is less degraded will do', { severities: [2, 2, 1] }, ['3 at 2', '3 at 6']],
+  ['a degraded node does not get its group back', { severities: [0, 1, 0], preferred: 2n }, []],
   [
     'unless the leader has no clients',
     { severities: [0, 1, 0], preferred: 2n, unserving: 1n },
@@ -104,12 +104,12 @@ for (const [
   claim,
   { severities, preferred = 1n, behind, unserving, leaving, group = 2 },
   expected,
-] of sickCases)
-  test(`sickness: ${claim}`, () => {
+] of degradedCases)
+  test(`degraded nodes: ${claim}`, () => {
     const severityOf = (id: NodeId): number => severities[Number(id) - 1] ?? 0
     const leader = leaderWith(new Map([2n, 3n].map((id) => [id, id === behind ? 0 : 90])), {
       group,
-      sickNodes: () => ({ ownSeverity: severityOf(1n), severityOf }),
+      degradedNodes: () => ({ ownSeverity: severityOf(1n), severityOf }),
       canServe: (id) => id !== unserving,
     })
     leader.tick(preferred, 7 * timeoutTicks, leaving)

@@ -3,7 +3,7 @@ import { formatId, type NodeId, noNode, QuorateError } from '../../../base/util/
 import type { RaftNode } from '../../raft/index.ts'
 import type { AppliedWaiters } from '../calls/index.ts'
 import { type CallOptions, type GroupLimits, notLeaderError } from '../contract/index.ts'
-import type { SickNodes } from '../host/index.ts'
+import type { DegradedNodes } from '../host/index.ts'
 
 export interface LeadershipTransferOptions {
   readonly group: number
@@ -12,7 +12,7 @@ export interface LeadershipTransferOptions {
   readonly logger: Logger
   readonly limits: GroupLimits
   readonly waiters: AppliedWaiters
-  sickNodes(): SickNodes
+  degradedNodes(): DegradedNodes
   /** Whether clients could use that node as the leader. Default: yes. */
   readonly canServe?: ((id: NodeId) => boolean) | undefined
   /** Runs `action` in the next turn of the group. */
@@ -36,9 +36,9 @@ export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions
   #preferred: NodeId | undefined
   #pause = pauseMin
-  #sickPause = pauseMin
+  #degradedPause = pauseMin
   #ticks = 0
-  #sickTicks = 0
+  #degradedTicks = 0
   #leavingTicks = 0
 
   constructor(options: LeadershipTransferOptions) {
@@ -73,7 +73,7 @@ export class LeadershipTransfer {
 
   leaderChanged(): void {
     this.#ticks = 0
-    this.#sickTicks = 0
+    this.#degradedTicks = 0
     this.#leavingTicks = 0
   }
 
@@ -81,18 +81,18 @@ export class LeadershipTransfer {
    * Moves the leadership to one of `staying` if that is less degraded than this node. Called with every tick on the settled
    * leader, also while the voters change: the degraded leader may be what keeps that change from ending.
    */
-  tickSick(staying: readonly NodeId[], preferred: NodeId | undefined): void {
-    const { raft, limits, sickNodes } = this.#options
-    this.#sickTicks++
-    if (sickNodes().ownSeverity === 0) {
-      this.#sickPause = pauseMin
+  tickDegraded(staying: readonly NodeId[], preferred: NodeId | undefined): void {
+    const { raft, limits, degradedNodes } = this.#options
+    this.#degradedTicks++
+    if (degradedNodes().ownSeverity === 0) {
+      this.#degradedPause = pauseMin
       return
     }
-    if (this.#sickTicks < this.#sickPause * limits.electionTicks) return
+    if (this.#degradedTicks < this.#degradedPause * limits.electionTicks) return
     const successor = this.#healthiest(staying, preferred)
     if (successor === undefined || !raft.transferLeadership(successor).ok) return
-    this.#sickTicks = 0
-    this.#sickPause = Math.min(2 * this.#sickPause, pauseMax)
+    this.#degradedTicks = 0
+    this.#degradedPause = Math.min(2 * this.#degradedPause, pauseMax)
   }
 
   /**
@@ -100,12 +100,12 @@ export class LeadershipTransfer {
    * with each attempt, so a node that cannot keep the leadership, for example because its disk is full, gets it ever more rarely.
    */
   tickTowards(preferred: NodeId | undefined): void {
-    const { raft, limits, sickNodes, canServe } = this.#options
+    const { raft, limits, degradedNodes, canServe } = this.#options
     this.#ticks++
     if (preferred !== this.#preferred) this.#pause = pauseMin
     this.#preferred = preferred
     if (preferred === undefined || preferred === raft.id) return
-    if (sickNodes().severityOf(preferred) > 0 && canServe?.(raft.id) !== false) return
+    if (degradedNodes().severityOf(preferred) > 0 && canServe?.(raft.id) !== false) return
     if (this.#ticks < this.#pause * limits.electionTicks || !this.#isReady(preferred)) return
     this.#ticks = 0
     this.#pause = Math.min(2 * this.#pause, pauseMax)
@@ -129,8 +129,8 @@ export class LeadershipTransfer {
    * `preferred`, or else chooses by the number of the group, so that they share the groups of this node.
    */
   #healthiest(staying: readonly NodeId[], preferred: NodeId | undefined): NodeId | undefined {
-    const { raft, group, sickNodes, canServe } = this.#options
-    const { ownSeverity, severityOf } = sickNodes()
+    const { raft, group, degradedNodes, canServe } = this.#options
+    const { ownSeverity, severityOf } = degradedNodes()
     const better = raft.configuration.voters.filter(
       (id) =>
         staying.includes(id) && severityOf(id) < ownSeverity && canServe?.(id) !== false && this.#isReady(id),

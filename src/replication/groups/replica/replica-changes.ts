@@ -75,7 +75,7 @@ export class ReplicaChanges implements GroupVotes {
     const followed = placed === undefined ? participants?.() : undefined
     if (placed !== undefined) this.#move(placed)
     else if (followed !== undefined) this.#follow(followed)
-    leadership.tickSick((placed ?? followed ?? raft.configuration).voters, preferredLeader())
+    leadership.tickDegraded((placed ?? followed ?? raft.configuration).voters, preferredLeader())
   }
 
   #move(wanted: WantedVoters): void {
