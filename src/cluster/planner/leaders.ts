@@ -16,13 +16,14 @@ export interface LedGroup {
 interface Leader {
   readonly id: NodeId
   /** The leaderships that this node may hold. */
-  readonly seats: Seat[]
+  readonly leaderships: Leadership[]
   count: number
   units: number
   load: number
 }
 
-interface Seat {
+/** The leadership of one group, and the node that holds it. */
+interface Leadership {
   readonly group: LedGroup
   readonly candidates: readonly Leader[]
   holder: Leader | undefined
@@ -41,44 +42,44 @@ export function placeLeaders(
 ): ReadonlyMap<number, NodeId> {
   const leaders = [...nodes]
     .sort(compareIds)
-    .map((id): Leader => ({ id, seats: [], count: 0, units: 0, load: 0 }))
+    .map((id): Leader => ({ id, leaderships: [], count: 0, units: 0, load: 0 }))
   const byId = new Map(leaders.map((leader) => [leader.id, leader]))
-  const seats = groups.map((group) => {
+  const leaderships = groups.map((group) => {
     const candidates = group.candidates?.flatMap((id) => byId.get(id) ?? []) ?? leaders
-    const seat: Seat = { group, candidates, holder: undefined }
-    for (const candidate of candidates) candidate.seats.push(seat)
+    const leadership: Leadership = { group, candidates, holder: undefined }
+    for (const candidate of candidates) candidate.leaderships.push(leadership)
     give(
-      seat,
+      leadership,
       candidates.find(({ id }) => id === group.leader),
     )
-    return seat
+    return leadership
   })
-  const vacant = seats.filter(({ holder }) => holder === undefined)
+  const vacant = leaderships.filter(({ holder }) => holder === undefined)
   vacant.sort(({ group: left }, { group: right }) => right.units - left.units || left.number - right.number)
-  for (const seat of vacant)
+  for (const leadership of vacant)
     give(
-      seat,
-      lowest(seat.candidates, ({ count, units }) => [count, units]),
+      leadership,
+      lowest(leadership.candidates, ({ count, units }) => [count, units]),
     )
   while (evenOutCounts(leaders));
   while (evenOutLoad(leaders));
   return new Map(
-    seats.flatMap(({ group, holder }) =>
+    leaderships.flatMap(({ group, holder }) =>
       holder === undefined || holder.id === group.leader ? [] : [[group.number, holder.id]],
     ),
   )
 }
 
-function give(seat: Seat, to: Leader | undefined): void {
+function give(leadership: Leadership, to: Leader | undefined): void {
   const count = (leader: Leader | undefined, sign: number): void => {
     if (leader === undefined) return
     leader.count += sign
-    leader.units += sign * seat.group.units
-    leader.load += sign * (seat.group.load ?? 0)
+    leader.units += sign * leadership.group.units
+    leader.load += sign * (leadership.group.load ?? 0)
   }
-  count(seat.holder, -1)
+  count(leadership.holder, -1)
   count(to, 1)
-  seat.holder = to
+  leadership.holder = to
 }
 
 /**
@@ -88,26 +89,26 @@ function give(seat: Seat, to: Leader | undefined): void {
 function evenOutCounts(leaders: readonly Leader[]): boolean {
   const most = Math.max(...leaders.map(({ count }) => count))
   /** For each node that a search has reached, the group that it would give, and to whom. */
-  const gifts = new Map<Leader, { readonly seat: Seat; readonly to: Leader } | undefined>()
+  const transfers = new Map<Leader, { readonly leadership: Leadership; readonly to: Leader } | undefined>()
   for (const first of leaders.toSorted(
     (left, right) => left.count - right.count || left.units - right.units,
   )) {
     if (most - first.count <= 1) return false
-    if (gifts.has(first)) continue
-    gifts.set(first, undefined)
+    if (transfers.has(first)) continue
+    transfers.set(first, undefined)
     const reached = [first]
     for (const to of reached) {
-      const offers = to.seats.filter(({ holder }) => holder !== undefined && holder.count > first.count + 1)
-      const best = lowest(offers, (seat) => rankOfOffer(seat, to))
+      const offers = to.leaderships.filter(({ holder }) => holder !== undefined && holder.count > first.count + 1)
+      const best = lowest(offers, (leadership) => rankOfOffer(leadership, to))
       if (best !== undefined) {
         give(best, to)
-        for (let gift = gifts.get(to); gift !== undefined; gift = gifts.get(gift.to)) give(gift.seat, gift.to)
+        for (let transfer = transfers.get(to); transfer !== undefined; transfer = transfers.get(transfer.to)) give(transfer.leadership, transfer.to)
         return true
       }
-      for (const seat of to.seats) {
-        if (seat.holder === undefined || gifts.has(seat.holder)) continue
-        gifts.set(seat.holder, { seat, to })
-        reached.push(seat.holder)
+      for (const leadership of to.leaderships) {
+        if (leadership.holder === undefined || transfers.has(leadership.holder)) continue
+        transfers.set(leadership.holder, { leadership, to })
+        reached.push(leadership.holder)
       }
     }
   }
@@ -118,7 +119,7 @@ function evenOutCounts(leaders: readonly Leader[]): boolean {
  * Ranks a leadership that `to` could take; lower is better. The best one comes from the node that leads most groups, and leaves
  * the smallest sum of squares of units. On a tie, few units move, and not the first group, which has the most to take over.
  */
-function rankOfOffer({ group: { units, number }, holder }: Seat, to: Leader): number[] {
+function rankOfOffer({ group: { units, number }, holder }: Leadership, to: Leader): number[] {
   return [-(holder?.count ?? 0), units * (units + to.units - (holder?.units ?? 0)), units, -number]
 }
 
@@ -129,21 +130,21 @@ function evenOutLoad(leaders: readonly Leader[]): boolean {
   const mean = leaders.reduce((sum, { load }) => sum + load, 0) / leaders.length
   const slack = Math.max(loadSlack.share * mean, loadSlack.min)
   for (const from of leaders.filter(({ load }) => load > mean + slack)) {
-    const options = from.seats
+    const options = from.leaderships
       .filter(({ holder }) => holder === from)
-      .flatMap((seat) =>
-        seat.candidates.flatMap((to) => {
+      .flatMap((leadership) =>
+        leadership.candidates.flatMap((to) => {
           const returns =
-            to.count < from.count ? [undefined] : from.seats.filter(({ holder }) => holder === to)
+            to.count < from.count ? [undefined] : from.leaderships.filter(({ holder }) => holder === to)
           return returns.map((back) => {
-            const moved = (seat.group.load ?? 0) - (back?.group.load ?? 0)
-            return { seat, to, back, gain: Math.min(moved, from.load - to.load - moved) }
+            const moved = (leadership.group.load ?? 0) - (back?.group.load ?? 0)
+            return { leadership, to, back, gain: Math.min(moved, from.load - to.load - moved) }
           })
         }),
       )
     const best = lowest(options, ({ gain }) => [-gain])
     if (best === undefined || best.gain <= slack) continue
-    give(best.seat, best.to)
+    give(best.leadership, best.to)
     if (best.back !== undefined) give(best.back, from)
     return true
   }
