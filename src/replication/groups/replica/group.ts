@@ -37,7 +37,7 @@ import { groupQueues, groupStatus } from './group-status.ts'
 import { GroupTurn, type LostPeer } from './group-turn.ts'
 import { LeaderTaskRunner } from './leader-tasks.ts'
 import { LeadershipTransfer } from './leadership-transfer.ts'
-import { isQuestion, ReplicaChanges } from './replica-changes.ts'
+import { isReplicaRequest, ReplicaChanges } from './replica-changes.ts'
 
 /**
  * One replicated group on this node. It connects raft with the disk, the peers, the state machine and the clients.
@@ -101,7 +101,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#rpc = deps.sharedRpc ?? new RpcEndpoint({ ...context, seed: context.incarnation.low })
     const [rpc, raft] = [this.#rpc, this.#raft]
     const change = asLeader(raft, (request) => this.changes.handleRequest(request))
-    rpc.handle('node', (request) => (isQuestion(request) ? this.votes.respond(request) : change(request)))
+    rpc.handle('node', (request) => (isReplicaRequest(request) ? this.votes.respond(request) : change(request)))
     this.changes = new MemberChanges({
       ...context,
       applied: this.#state.members,

@@ -23,7 +23,7 @@ import {
 } from '../membership/index.ts'
 import type { GroupContext } from './group-context.ts'
 import type { LeadershipTransfer } from './leadership-transfer.ts'
-import { logEndQuestion, Stranded } from './stranded.ts'
+import { logEndRequest, Stranded } from './stranded.ts'
 
 export interface ReplicaChangesOptions extends Omit<GroupContext<unknown>, 'group'> {
   readonly group: Pick<Group<unknown>, 'readBarrier' | 'confirmLeadership' | 'isSettledLeader'>
@@ -33,12 +33,12 @@ export interface ReplicaChangesOptions extends Omit<GroupContext<unknown>, 'grou
   readonly rpc: RpcEndpoint
 }
 
-/** The request whether a member has a vote: `u8 128 | u64 node`, answered with `u8 has a vote`. */
-const voteQuestion = 128
+/** The tag of the request whether a member has a vote: `u8 128 | u64 node`, answered with `u8 has a vote`. */
+const hasVoteRequest = 128
 
 /** Whether `respond` serves the request. Otherwise it asks for a change of the members. */
-export function isQuestion(request: Uint8Array): boolean {
-  return (request[0] ?? 0) >= voteQuestion
+export function isReplicaRequest(request: Uint8Array): boolean {
+  return (request[0] ?? 0) >= hasVoteRequest
 }
 
 /** Changes the replicas of a group beside group 0: to the voters that the catalog wants, or else to the members of group 0. */
@@ -158,7 +158,7 @@ export class ReplicaChanges implements GroupVotes {
 
   async askForVote(id: NodeId, options: CallOptions): Promise<boolean> {
     const writer = new ByteWriter(9)
-    writer.u8(voteQuestion)
+    writer.u8(hasVoteRequest)
     writer.u64(id)
     const { rpc, raft } = this.#options
     return (await callLeader(rpc, raft, 'node', writer.copy(), options))[0] !== 0
@@ -167,9 +167,9 @@ export class ReplicaChanges implements GroupVotes {
   /** Responds to the requests of `askForVote` and of `Stranded`. */
   async respond(request: Uint8Array): Promise<Uint8Array> {
     const { readMembers, group } = this.#options
-    if (request[0] === logEndQuestion) return this.#stranded.respond()
+    if (request[0] === logEndRequest) return this.#stranded.respond()
     const reader = new ByteReader(request)
-    if (reader.u8() !== voteQuestion) throw new QuorateError('frame-malformed', 'a question is unknown')
+    if (reader.u8() !== hasVoteRequest) throw new QuorateError('frame-malformed', 'a question is unknown')
     const id = reader.u64()
     await readMembers(this.#timeout)
     await group.confirmLeadership(this.#timeout)

@@ -26,10 +26,10 @@ interface LogEnds {
 }
 
 /**
- * The request for the end of a replica's log: `u8 129`, answered with `u8 has a leader | end | former end`, each end as `u53 term
- * | u53 index`.
+ * The tag of the request for the end of a log: `u8 129`, answered with `u8 has a leader | end | former end`, each end as
+ * `u53 term | u53 index`.
  */
-export const logEndQuestion = 129
+export const logEndRequest = 129
 /**
  * How often the optional nodes are asked before the replica acts without them. A node without a replica does not answer, but
  * neither does one that is still connecting.
@@ -127,7 +127,7 @@ export class Stranded {
     const { raft, rpc, limits, event, failed } = this.#options
     const options = { timeoutMs: limits.tickMs * limits.electionTicks }
     const ask = async (id: NodeId): Promise<LogEnds> => {
-      const reader = new ByteReader(await rpc.call(id, 'node', Uint8Array.of(logEndQuestion), options))
+      const reader = new ByteReader(await rpc.call(id, 'node', Uint8Array.of(logEndRequest), options))
       const readEnd = (): LostEnd => ({ term: reader.u53(), index: reader.u53() })
       return { id, hasLeader: reader.u8() !== 0, end: readEnd(), former: readEnd() }
     }
