@@ -1,13 +1,15 @@
-// Replies between nodes. Unlike RESP, this form is the same for both versions of the protocol.
+// The encoding of replies that one node sends to another. Unlike RESP, it is the same for both versions of the protocol.
 import { type ByteReader, type ByteWriter, QuorateError } from '../../base/util/index.ts'
 import type { Reply } from './reply.ts'
 
-/** The replies with a named field that holds another reply. Their numbers in the format begin at 7. */
+/** The types of reply that are an object around a string or a list. Their type numbers in the encoding begin at 7. */
 const wrappers = ['status', 'error', 'verbatim', 'map', 'set', 'pairs', 'named', 'push', 'encoded'] as const
 const wrapperFirst = 7
-/** Nearly every forwarded reply has this type, so it does without the search in `wrappers`. */
+/**
+ * The type number of `{ encoded }`. Nearly every forwarded reply has this type, so `packReply` does not search `wrappers` for it.
+ */
 const encodedType = wrapperFirst + wrappers.indexOf('encoded')
-/** Deeper than the reply of a script can be. */
+/** The deepest nesting that `unpackReply` accepts. It exceeds the depth that the reply of a script can have. */
 const depthMax = 2_000
 const number = new DataView(new ArrayBuffer(8))
 
@@ -42,7 +44,7 @@ export function packReply(writer: ByteWriter, reply: Reply): void {
   }
 }
 
-/** Errors: `frame-malformed`. */
+/** Reads a reply that `packReply` has written. Errors: `frame-malformed`. */
 export function unpackReply(reader: ByteReader, depth = 0): Reply {
   if (depth > depthMax) throw new QuorateError('frame-malformed', 'a reply is nested too deeply')
   const type = reader.u8()

@@ -1,7 +1,7 @@
 import { latin1FromRange, type MemoryView } from '../../base/util/index.ts'
 import type { Reply } from './reply.ts'
 
-/** As the replies of these names. */
+/** The types of aggregate. `list` is an array, and the others are the variants of `Reply` with the same names. */
 export type AggregateType = 'list' | 'map' | 'set' | 'pairs'
 
 /**
@@ -12,14 +12,14 @@ export type AggregateType = 'list' | 'map' | 'set' | 'pairs'
  * it has written is dropped.
  */
 export interface ReplySink {
-  /** The size of the items so far. */
+  /** About how many bytes the items so far take. */
   readonly size: number
   /** The next `count` items form an aggregate. A map and pairs count both parts of each pair. */
   begin(type: AggregateType, count: number): void
   /** Call it before each pair of an aggregate of the type `pairs`. */
   beginPair(): void
   text(text: string): void
-  /** A string with the `size` bytes from offset `first` on. */
+  /** Adds a string whose bytes are the `size` bytes of `memory` from offset `first` on. */
   bytes(memory: MemoryView, first: number, size: number): void
   double(number: number): void
   nothing(): void
@@ -33,7 +33,7 @@ interface OpenAggregate {
   readonly outer: OpenAggregate | undefined
 }
 
-/** The memory of an item besides its characters. */
+/** The estimated memory of an item, without its characters. */
 const itemBytes = 16
 
 /** Makes a `Reply` of the items. */
@@ -48,7 +48,7 @@ export class ReplyBuilder implements ReplySink {
   }
 
   beginPair(): void {
-    // A `Reply` has its pairs flattened.
+    // A `Reply` keeps its pairs in one flat list, so the start of a pair needs no mark.
   }
 
   text(text: string): void {

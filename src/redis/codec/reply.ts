@@ -34,21 +34,24 @@ export type Reply =
   /** The bytes of one long reply, in parts that are sent one by one. */
   | { readonly chunks: readonly Encoded[] }
 
-/** Bytes for the client of the request, in its version of the protocol. */
+/** A reply that is already encoded, in the protocol version of the client that sent the request. */
 export interface Encoded {
   readonly encoded: string
 }
 
 export const ok: Reply = { status: 'OK' }
-/** The bytes of this reply are in front of those of the next. See `ReplyWriter`. */
+/** A placeholder for a reply whose bytes are at the front of a later reply of the same pipeline. See `ReplyWriter`. */
 export const joinedWithNext: Reply = { encoded: '' }
 
-/** As `isSteps`. It tells the usual replies by their identity, because replies have too many shapes for a quick look inside. */
+/**
+ * Whether a command has returned steps to run instead of a reply, like `isSteps`. The usual replies are first ruled out by
+ * identity: replies have so many object shapes that V8 is slow to read a property of them.
+ */
 export function isLong(work: Reply | Steps<Reply>): work is Steps<Reply> {
   return typeof work === 'object' && work !== ok && work !== joinedWithNext && isSteps(work)
 }
 
-/** Making the head of a short string costs more than the rest of its reply. */
+/** The length prefixes of short bulk strings, by length. Building a prefix would cost more than the rest of such a reply. */
 const shortHeads: readonly string[] = Array.from({ length: 257 }, (_, size) => bulkHead(size))
 
 /** The bytes of a reply. `version` is that of the protocol: 2, or 3 after HELLO 3. */
@@ -133,7 +136,7 @@ export function formatDouble(number: number): string {
 }
 
 function formatLargeInteger(number: number): string {
-  // Commands can read these as integers.
+  // Integers up to 2^62 are written with all their digits, so that commands can parse them as integers again.
   if (Math.abs(number) <= 2 ** 62) return `${BigInt(number)}`
   const scientific = number.toExponential()
   const [mantissa = '', exponent] = scientific.split('e')
