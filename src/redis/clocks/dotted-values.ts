@@ -91,7 +91,7 @@ export function replaceValues<T>(register: DottedValues<T>, write: DottedValue<T
   return writeValue(register, register.seen, write)
 }
 
-/** Adds a sibling. It replaces only `replaced`, which is one of the register's values. */
+/** Adds a value as a sibling of the register's values. If `replaced` is given, that one value is removed. */
 export function addValue<T>(
   register: DottedValues<T>,
   write: DottedValue<T>,
@@ -111,7 +111,7 @@ export function removeSeen<T>(register: DottedValues<T>, context: readonly Seen[
   return dottedValuesOf(mergeSeen(register.seen, context), left)
 }
 
-/** A value survives if both sides have it, or if the side without it has never seen it. */
+/** Merges two states of a register. A value survives if both sides have it, or if the side without it has never seen it. */
 export function mergeValues<T>(left: DottedValues<T>, right: DottedValues<T>): DottedValues<T> {
   if (left === nothing) return right
   if (left instanceof LoneValue && right instanceof LoneValue && left.actor === right.actor) {

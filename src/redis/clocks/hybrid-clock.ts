@@ -13,7 +13,7 @@ export function timestampAt(wallMs: number): Timestamp {
   return Math.floor(wallMs) * timestampsPerMs
 }
 
-/** Unix milliseconds. */
+/** Returns the wall-clock part of a timestamp, in Unix milliseconds. */
 export function wallTimeOf(timestamp: Timestamp): number {
   return Math.floor(timestamp / timestampsPerMs)
 }

@@ -4,7 +4,7 @@ export interface TimeBounds {
   readonly latestMs: number
 }
 
-/** The interval for one or more clock readings. `errorMsMax` bounds the skew between two clocks, and a jump of one. */
+/** Returns the interval for one or more clock readings. `errorMsMax` bounds the skew between two clocks, and any clock's jump. */
 export function boundsOf(clocks: readonly number[], errorMsMax: number): TimeBounds {
   return { earliestMs: Math.min(...clocks) - errorMsMax, latestMs: Math.max(...clocks) }
 }
