@@ -22,7 +22,7 @@ export function hashed(field: string): Hashed {
   return { field, hash: hashOfString(field) }
 }
 
-/** Up to `countMax` items that follow `after`, which need not be in the order any more. Undefined: from the start. */
+/** Returns up to `countMax` items that follow `after`, which may have been removed. Without `after`, the page is the first. */
 export function pageOf(order: HashOrder, after: Hashed | undefined, countMax: number): readonly Hashed[] {
   const first = after === undefined ? 0 : order.countBefore((one) => compare(one, after) <= 0)
   return order.slice(first, first + countMax)

@@ -13,7 +13,7 @@ export function seededHashOf(seed: number, text: string): number {
   return finish(hash ^ text.length)
 }
 
-/** `hashOfString` and `seededHashOf` in one pass, which takes little longer than one of them. */
+/** Computes `hashOfString` (`plain`) and `seededHashOf` (`seeded`) in one pass, which takes little longer than either. */
 export class TwoHashes {
   plain = 0
   seeded = 0

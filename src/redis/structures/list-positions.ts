@@ -4,7 +4,10 @@ interface Elements {
   at(index: number): { readonly position: number } | undefined
 }
 
-/** The position for a new element in front of the one at `index`. Undefined if there is no number left: `spread` makes room. */
+/**
+ * Returns the position for a new element in front of the one at `index`. Undefined if no double lies between the positions of its
+ * two neighbours; `spread` then makes room.
+ */
 export function positionFor(elements: Elements, index: number): number | undefined {
   const [before, after] = [elements.at(index - 1)?.position, elements.at(index)?.position]
   if (before === undefined) return after === undefined ? 0 : after - 1
@@ -30,7 +33,7 @@ export function spread(
     const low = elements.at(first - 1)?.position ?? (elements.at(first)?.position ?? 0) - count
     const high = elements.at(end)?.position ?? (elements.at(end - 1)?.position ?? 0) + count
     const step = (high - low) / (count + 1)
-    // At least the distance between two adjacent doubles in this range.
+    // This is an upper bound of the distance between two adjacent doubles in the range.
     const smallest = Math.max(Math.abs(low), Math.abs(high)) * Number.EPSILON
     if (step > 16 * count * smallest || count === elements.count) {
       return { first, positions: Array.from({ length: count }, (_, i) => low + (i + 1) * step) }

@@ -1,25 +1,27 @@
-/** A larger node is split in half. Each item that an insertion moves costs a write barrier. */
+/**
+ * The most items of a node; a fuller one is split in half. Nodes are small because each item that moves costs a write barrier.
+ */
 const nodeSizeMax = 64
 
 /** Negative if `one` comes first, positive if `other` does, 0 for the same item. */
 export type Compare<T> = (one: T, other: T) => number
 
-/** A number that never falls from one item to the next. Only items of equal weight need to be compared. */
+/** Maps an item to a number that never decreases along the order, so that only items of equal weight need `Compare`. */
 type Weight<T> = (item: T) => number
 
-/** Only the root can be empty. */
+/** A node of the tree. Only the root can be empty. */
 interface Node<T> {
-  /** In an inner node, the first item of each child. */
+  /** The items of a leaf. An inner node has the first item of each child here. */
   readonly items: T[]
-  /** Those of `items`. They lie side by side in memory, while each item that a search reads is a cache miss. */
+  /** The weights of `items`. A search reads these, which are adjacent in memory, because reading an item is a cache miss. */
   readonly weights: number[]
-  /** Undefined in a leaf. */
+  /** The children of an inner node. Undefined in a leaf. */
   readonly children: Node<T>[] | undefined
-  /** The items in its leaves. */
+  /** The number of items in the leaves of this subtree. */
   count: number
 }
 
-/** What commands read of a sorted set of distinct items, whose ranks begin at 0. */
+/** The read-only view that commands have of a sorted set of distinct items. Ranks begin at 0. */
 export interface OrderView<T> extends Iterable<T> {
   readonly count: number
   at(rank: number): T | undefined
@@ -33,7 +35,7 @@ export interface OrderView<T> extends Iterable<T> {
 
 const noWeight = (): number => 0
 
-/** A sorted set of distinct items with ranks from 0: a B+ tree with counts. A node is not merged, but goes when it is empty. */
+/** A sorted set of distinct items with ranks from 0: a B+ tree with counts. Nodes are never merged; an empty one is removed. */
 export class Order<T> implements OrderView<T> {
   readonly #compare: Compare<T>
   readonly #weightOf: Weight<T>
@@ -105,7 +107,7 @@ export class Order<T> implements OrderView<T> {
     return found
   }
 
-  /** Valid until the next change. */
+  /** Iterates in order. The order must not change meanwhile. */
   *[Symbol.iterator](): Iterator<T> {
     for (let first = 0; first < this.count; first += nodeSizeMax)
       yield* this.slice(first, first + nodeSizeMax)
@@ -140,7 +142,7 @@ export class Order<T> implements OrderView<T> {
   #countUpTo({ items, weights }: Node<T>, one: T, weight: number): number {
     let low = 0
     let high = weights.length
-    // Orders without weights are mostly those of streams, which grow at one end and shrink at the other.
+    // Orders without weights are mostly those of streams, which grow at one end and shrink at the other, so try the ends first.
     if (this.#weightOf === noWeight && high > 2) {
       if (this.#compare(items[high - 1] as T, one) <= 0) return high
       if (this.#compare(items[1] as T, one) > 0) high = 1
@@ -172,7 +174,7 @@ function nodeOf<T>(items: T[], weights: number[], children: Node<T>[] | undefine
   }
 }
 
-/** `splice` takes several times as long. */
+/** Inserts an item by moving the later ones in a loop, because `splice` takes several times as long. */
 function insertAt<T>({ items, weights }: Node<T>, index: number, one: T, weight: number): void {
   items.push(one)
   weights.push(weight)
@@ -199,7 +201,7 @@ function copyFirst<T>(parent: Node<T>, at: number, child: Node<T>): void {
   parent.weights[at] = child.weights[0] as number
 }
 
-/** Both halves are copies, which have no spare capacity. */
+/** Splits the child at `at` in half. Both halves are new arrays, so they have no spare capacity. */
 function splitChild<T>(parent: Node<T>, at: number): void {
   const { items, weights, children } = (parent.children as Node<T>[])[at] as Node<T>
   const part = (first: number, end: number): Node<T> =>

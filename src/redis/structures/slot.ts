@@ -1,4 +1,4 @@
-/** As in Redis Cluster. */
+/** The number of hash slots, as in Redis Cluster. */
 export const slotCount = 16_384
 
 const table = Uint16Array.from({ length: 256 }, (_, byte) => {

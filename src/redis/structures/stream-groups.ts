@@ -5,43 +5,46 @@ export interface Delivery {
   /** The entry's id. */
   readonly id: string
   readonly consumer: string
-  /** The last delivery, in Unix milliseconds. */
+  /** The time of the last delivery, in Unix milliseconds. */
   readonly atMs: number
   readonly count: number
-  /** Set after XNACK, and rises with each release of the group. The entry then has no consumer, and the time 0. */
+  /**
+   * Set if XNACK has released the entry: a sequence number that rises with each release in the group. A released entry has no
+   * consumer, and its `atMs` is 0.
+   */
   readonly release?: number | undefined
 }
 
-/** The greatest number of 16 digits that a double holds. It stands for the greatest count of Redis. */
+/** The limit of a delivery count: the greatest 16-digit number that a double holds. It represents the greatest count of Redis. */
 export const deliveryCountMax = 9_999_999_999_999_998
 
-/** In Unix milliseconds. */
+/** The times of a consumer, in Unix milliseconds. */
 export interface ConsumerTimes {
-  /** Its last attempt to read or claim. */
+  /** When the consumer last tried to read or claim. */
   readonly seenMs: number
-  /** The last entry that became pending for it. Undefined if there was none. */
+  /** When an entry last became pending for the consumer. Undefined if none ever did. */
   readonly activeMs: number | undefined
 }
 
-/** By their ids. */
+/** Pending entries, sorted by id unless stated otherwise. */
 type Deliveries = Pick<Order<Delivery>, 'count' | 'at' | 'slice' | 'rankOf' | 'find' | typeof Symbol.iterator>
 
 export type DeliveryOrder = Deliveries & Pick<Order<Delivery>, 'add' | 'remove'>
 
-/** An empty order for deliveries of this group. By time, the released ones come first. */
+/** Creates an empty order for the deliveries of a group. In an order by time, released deliveries come first. */
 type NewOrder = (group: string, by: 'id' | 'time') => DeliveryOrder
 
 export interface StreamConsumer {
-  /** The value of its register. Undefined if it does not exist. */
+  /** The stored value of the consumer's or group's field. Undefined if only other fields refer to it. */
   readonly value: string | undefined
   readonly deliveries: Deliveries
 }
 
 export interface StreamGroup extends StreamConsumer {
   readonly consumers: ReadonlyMap<string, StreamConsumer>
-  /** No entry has a greater `release`. */
+  /** An upper bound of the `release` numbers of the group's deliveries. */
   readonly lastRelease: number
-  /** The oldest first. Few groups need this index, so one with few deliveries has none until `indexByTime`. */
+  /** The deliveries by time, the oldest first. Few groups need this index, so a small group has none until `indexByTime`. */
   readonly byTime: Deliveries | undefined
   indexByTime(): Deliveries
 }
@@ -51,14 +54,14 @@ interface OwnConsumer {
   readonly deliveries: DeliveryOrder
 }
 
-/** Indexing more deliveries at once would hold up other clients. */
+/** A group with this many deliveries gets its index by time. Indexing more of them at once would hold up other clients. */
 const untimedCountMax = 512
 
 const consumerStart = /^C([0-9]{1,8}) /
 const deliveryFieldStart = /^D((?:[a-t][0-9]{1,20}){2})/
 const deliveryValueStart = /^([0-9]{1,16}) ([0-9]{1,16}) /
 
-/** Between the times of a consumer. */
+/** Separates the two times in the stored value of a consumer. */
 const timesSeparator = `.${'0'.repeat(20)}`
 
 export function groupField(group: string): string {
@@ -87,11 +90,11 @@ export function deliveryField(group: string, id: string): string {
 }
 
 export function encodeDelivery({ atMs, count, consumer, release }: Omit<Delivery, 'id'>): string {
-  // A leading zero tells a release from a time.
+  // The first number is the time, or the release number, which is marked by a leading zero.
   return `${release === undefined ? atMs : `0${release}`} ${Math.min(count, deliveryCountMax)} ${consumer}`
 }
 
-/** For a search by id. */
+/** Returns a dummy delivery that serves as the search key for this id. */
 export function deliveryAt(id: string): Delivery {
   return { id, consumer: '', atMs: 0, count: 0 }
 }
@@ -104,7 +107,7 @@ export function decodeDelivery(id: string, value = ''): Delivery | undefined {
   return { id, consumer: value.slice(start.length), atMs, count: Number(count), release }
 }
 
-/** The groups of a stream by their names. Their registers arrive in any order. */
+/** An index of the consumer groups of a stream, built from the stream's fields, which may arrive in any order. */
 export class StreamGroups {
   readonly byName: ReadonlyMap<string, StreamGroup>
   readonly #groups = new Map<string, Group>()
@@ -115,7 +118,7 @@ export class StreamGroups {
     this.#newOrder = newOrder
   }
 
-  /** `value` is undefined if the register has no value. */
+  /** Applies the change of one field of the stream. `value` is undefined if the field was removed. */
   set(field: string, value: string | undefined): void {
     if (field.startsWith('G')) this.#change(field.slice(1), (group) => group.setValue(value))
     const [start, length] = consumerStart.exec(field) ?? []
@@ -127,7 +130,7 @@ export class StreamGroups {
     if (id !== undefined) this.#change(field.slice(id.length + 1), (group) => group.setDelivery(id, value))
   }
 
-  /** All that `newOrder` has made and that have deliveries. */
+  /** Yields the orders of deliveries of all groups and consumers. They include every non-empty order that `newOrder` has made. */
   *orders(): Iterable<DeliveryOrder> {
     for (const { deliveries, byTime, consumers } of this.#groups.values()) {
       yield deliveries

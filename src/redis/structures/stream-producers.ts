@@ -5,7 +5,7 @@ import { Order } from './order.ts'
 export interface Production {
   /** The field of the stream that stores it. */
   readonly field: string
-  /** Rises with each one of the stream. */
+  /** A number that rises with each idempotent id that the stream records. */
   readonly sequence: number
   readonly atMs: number
   /** The id of its entry. */
@@ -37,7 +37,7 @@ export class StreamProducers {
   readonly all: Order<Production> = newOrder()
   readonly byField: StringMap<Production> = new StringMap()
   readonly byProducer: StringMap<Order<Production>> = new StringMap()
-  /** It has had an id of the size that IDMPAUTO has in Redis. */
+  /** Whether any id so far had the size of the digests that IDMPAUTO makes in Redis, so it may have come from there. */
   mayHaveRedisDigests = false
 
   /** `value` is undefined if the field was removed. */

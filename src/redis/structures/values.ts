@@ -3,7 +3,7 @@ export type TypeName = 'string' | 'set' | 'hash' | 'sortedSet' | 'list' | 'strea
 /** Numbers with this many digits are exact, and so is the sum of two. */
 const exactDigitCountMax = 15
 
-/** An integer of 64 bits in its shortest form, or undefined. Redis takes no spaces, plus signs or leading zeros. */
+/** Parses a 64-bit integer in its shortest form, or returns undefined. Redis takes no spaces, plus signs or leading zeros. */
 export function parseInteger(value: string): bigint | undefined {
   const small = parseSmallInteger(value)
   if (small !== undefined) return BigInt(small)
@@ -12,7 +12,7 @@ export function parseInteger(value: string): bigint | undefined {
   return BigInt.asIntN(64, number) === number ? number : undefined
 }
 
-/** The same for up to 15 digits, without the cost of a `bigint`. */
+/** Like `parseInteger`, but only for up to 15 digits, which avoids the cost of a `bigint`. */
 export function parseSmallInteger(value: string): number | undefined {
   const first = value.length > 0 && value.charCodeAt(0) === 0x2d ? 1 : 0
   if (value.length > 1 && value.charCodeAt(first) === 0x30) return undefined
@@ -20,7 +20,7 @@ export function parseSmallInteger(value: string): number | undefined {
   return number !== undefined && first === 1 ? -number : number
 }
 
-/** The number that a text has in [first, end), if that is 1 to 15 digits. */
+/** Returns the number in [first, end) of a text, or undefined unless that range consists of 1 to 15 digits. */
 export function parseDigits(text: string, first = 0, end: number = text.length): number | undefined {
   if (end <= first || end - first > exactDigitCountMax) return undefined
   let number = 0
