@@ -111,7 +111,7 @@ export class ItemReader {
     return latin1FromRange(this.bytes, first, this.at)
   }
 
-  /** Returns the offset of the text's first byte. */
+  /** Skips a text, and returns the offset of its first character. */
   skipText(): number {
     const size = this.size()
     this.at += size

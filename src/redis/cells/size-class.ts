@@ -1,7 +1,7 @@
 import { allocateView, type MemoryView, present } from '../../base/util/index.ts'
 import { type Cell, noCell } from './places.ts'
 
-/** A cell's own number, or `noCell`, stands in front of its content. */
+/** The size of a cell's header, which precedes its content and holds the cell's number, or `noCell` if it is free. */
 export const headSize = 4
 /** A larger cell has a page of its own. */
 const sharedSizeMax = 64 * 1024
@@ -11,14 +11,14 @@ export const sizeStepMax = 2_048
 const pageSizes = { min: 1_024, doubledMax: 64 * 1024, max: 8 * 1024 * 1024 }
 const noOffset = -1
 
-/** Multiples of the step, each at most a sixteenth larger than the one before, where the step allows that. */
+/** The capacities of the size classes: multiples of `sizeStep`, at most a sixteenth apart where that step allows it. */
 const capacities: readonly number[] = Array.from({ length: sharedSizeMax / sizeStep }, (_, i) => i + 1)
   .filter((steps) => steps % Math.max(1, 2 ** (31 - Math.clz32(steps) - 4)) === 0)
   .map((steps) => steps * sizeStep)
 const classBySteps = new Uint8Array(sharedSizeMax / sizeStep + 1)
 for (const [number, capacity] of capacities.entries()) classBySteps.fill(number + 1, capacity / sizeStep + 1)
 
-/** Undefined for a cell with a page of its own. */
+/** Returns the number of the size class for a size. Undefined for a large cell, which gets a page of its own. */
 export function classOf(size: number): number | undefined {
   return size > sharedSizeMax ? undefined : classBySteps[(size + sizeStep - 1) >> 3]
 }
@@ -30,19 +30,19 @@ export function capacityOf(size: number): number {
 
 /** A page as its allocator sees it. An offset is that of a cell's content. */
 export class CellPage {
-  /** Owners get only this, so that all code that copies bytes sees objects of one shape. */
+  /** The page's memory. Owners get only this view, so that all code that copies bytes sees objects of one shape. */
   readonly view: MemoryView
   readonly bytes: Uint8Array
   readonly numbers: DataView
   readonly number: number
-  /** Of each cell. */
+  /** The capacity of each cell of the page, in bytes. */
   readonly capacity: number
   readonly cellCount: number
   readonly sizeClass: SizeClass | undefined
   usedCount = 0
   /** The memory from here on has never been touched, so it is not resident. */
   #freshOffset = headSize
-  /** Each freed cell begins with the offset of the next. */
+  /** The head of the free list. Each freed cell begins with the offset of the next. */
   #freeOffset = noOffset
 
   constructor(number: number, capacity: number, cellCount: number, sizeClass: SizeClass | undefined) {
@@ -55,7 +55,7 @@ export class CellPage {
     this.sizeClass = sizeClass
   }
 
-  /** It must have room. Returns the offset. */
+  /** Assigns a free place to the cell, and returns its offset. The page must have room. */
   take(cell: Cell): number {
     let offset = this.#freeOffset
     if (offset !== noOffset) this.#freeOffset = this.numbers.getInt32(offset, true)
@@ -87,7 +87,7 @@ export class CellPage {
 /** The pages with cells of one capacity. It grows and shrinks at its last page. */
 export class SizeClass {
   readonly capacity: number
-  /** The last page while its cells move to the others. It gets no new ones. */
+  /** The last page, while tidying moves its cells to the other pages. It gets no new cells. */
   leaving: CellPage | undefined
   /** The cells of `leaving` before this offset have moved. */
   leavingOffset = 0
@@ -101,7 +101,7 @@ export class SizeClass {
     this.capacity = capacity
   }
 
-  /** Whether it can do without its last page, with room to spare so that the next cells do not need that again. */
+  /** Whether the class could give up its last page, and still have enough room not to need a new page soon. */
   get isSparse(): boolean {
     const count = this.#pages.length
     if (count < 2) return false
@@ -114,7 +114,7 @@ export class SizeClass {
     return this.#open.length === 0 ? undefined : this.#open[this.#open.length - 1]
   }
 
-  /** Many classes have few cells, so pages begin small. Later ones add a sixteenth, so even a huge class has few. */
+  /** Adds a page. Many classes have few cells, so pages begin small. Later ones add a sixteenth, so even a huge class has few. */
   addPage(number: number): CellPage {
     const stride = headSize + this.capacity
     const held = this.#cellCount * stride
@@ -127,7 +127,7 @@ export class SizeClass {
     return page
   }
 
-  /** From the page that `openPage` or `addPage` has returned. */
+  /** Returns the offset for a cell in `page`, which must be the page that `openPage` or `addPage` has just returned. */
   take(page: CellPage, cell: Cell): number {
     this.#usedCount++
     if (page.usedCount + 1 === page.cellCount) this.#open.pop()
@@ -149,14 +149,14 @@ export class SizeClass {
     return page
   }
 
-  /** The class has filled again. */
+  /** Stops emptying the leaving page and lets it take cells again, because the class has filled up. */
   keepLeaving(): void {
     const page = this.leaving
     if (page !== undefined && page.usedCount < page.cellCount) this.#open.push(page)
     this.leaving = undefined
   }
 
-  /** The leaving page is empty. */
+  /** Removes the leaving page, which must be empty. */
   endLeaving(): void {
     this.#cellCount -= (this.#pages.pop() as CellPage).cellCount
     this.leaving = undefined
