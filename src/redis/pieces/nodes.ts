@@ -1,7 +1,7 @@
 // The inner nodes of a tree. They are its only objects on the heap.
 import type { Cell } from '../cells/index.ts'
 
-/** A larger node is split in half. */
+/** The most children of a node. A fuller node is split in half. */
 const childCountMax = 64
 
 /** A node, or the cell of a piece. All children of a node are of one kind. */
@@ -9,7 +9,7 @@ export type Child = Node | Cell
 
 export interface Node {
   readonly children: Child[]
-  /** Of each child: the weight of its first item, and the number of its items. */
+  /** For each child, the weight of its first item and the number of its items. */
   readonly weights: number[]
   readonly counts: number[]
 }
@@ -26,14 +26,14 @@ export function removeChild(node: Node, at: number): void {
   node.counts.splice(at, 1)
 }
 
-/** The items of the children in front of the one at `end`. */
+/** Returns the number of items in the children before index `end`. */
 export function countUpTo({ counts }: Node, end: number): number {
   let count = 0
   for (let at = 0; at < end; at++) count += counts[at] as number
   return count
 }
 
-/** Repairs `parent` after the node at `at` has gained `added` items, or lost them. */
+/** Updates `parent` after its child at `at` has gained `added` items (negative for a loss), and splits or merges that child. */
 export function balance(parent: Node, at: number, added: number): void {
   const { children, weights } = parent.children[at] as Node
   if (children.length === 0) {
@@ -46,7 +46,10 @@ export function balance(parent: Node, at: number, added: number): void {
   else if (added < 0 && children.length <= childCountMax / 4 && !merge(parent, at - 1)) merge(parent, at)
 }
 
-/** The root for a changed one with `count` items: a level more, or as few as possible. Undefined if it is empty. */
+/**
+ * Returns the new root after the root `node`, which has `count` items, has changed. An overfull root is split under a new one,
+ * and a root with one child is replaced by that child. Undefined if the tree is empty.
+ */
 export function rootOf(node: Node, count: number): Child | undefined {
   if (node.children.length > childCountMax) {
     const parent = { children: [node], weights: node.weights.slice(0, 1), counts: [count] }
@@ -58,7 +61,7 @@ export function rootOf(node: Node, count: number): Child | undefined {
   return root
 }
 
-/** The halves are copies, which have no spare capacity. */
+/** Splits the child at `at` in half. Both halves are new arrays, so they have no spare capacity. */
 function split(parent: Node, at: number): void {
   const { children, weights, counts } = parent.children[at] as Node
   const half = children.length >> 1

@@ -2,16 +2,16 @@ import type { OrderView } from '../structures/index.ts'
 import type { Item } from './piece.ts'
 import type { PieceTree } from './piece-tree.ts'
 
-/** How the items of a tree look to commands. */
+/** Converts between the items of a tree and the objects that commands see. */
 export interface Packing<T> {
   weightOf(one: T): number
   nameOf(one: T): string
   read(item: Item): T
-  /** The same for a search, which may not need the name. */
+  /** Like `read`, but for a comparison in a search. The name is read only on demand, because the weight often decides. */
   probe(weight: number, nameOf: () => string): T
 }
 
-/** A tree with the methods of an `Order` on the heap. `add` is for a tree without values. */
+/** Gives a `PieceTree` the methods of `Order`, its counterpart on the heap. `add` works only for a tree without values. */
 export class PackedOrder<T> implements OrderView<T> {
   readonly #tree: PieceTree
   readonly #packing: Packing<T>
