@@ -51,22 +51,22 @@ interface Part {
   readonly registers: StringMap<Register<unknown>> | HashRegisters | ListRegisters | StreamRegisters
   /** How many registers have a value. */
   liveCount: number
-  /** The last visible write. Undefined after its deletion, until it is computed again. */
+  /** The timestamp of the latest write that is still visible. Undefined once that write is deleted, until it is recomputed. */
   last: Timestamp | undefined
   /** The score index of a sorted set. It is built on first use, or when the set becomes large. */
   order?: Order<Scored>
-  /** Built on first use. */
+  /** The fields in hash order, for scans and random picks. It is built on first use. */
   byHash?: Order<Hashed>
-  /** `byHash` has all fields. It is built in steps. */
+  /** Set once `byHash`, which is built in steps, has all fields. */
   isHashed?: true
 }
 
-/** Sorting more members at the first range query would stall the node. */
+/** A larger sorted set gets its score index without being asked. Sorting more members at once would stall the node. */
 const unorderedCountMax = 1_024
 
 /** All registers of one key, including tombstones. It has no `#` methods, because V8 would give each key a field for them. */
 export class CrdtKey {
-  /** See `CrdtMap.use`. */
+  /** The access data for eviction and OBJECT. See `CrdtMap.use`. */
   lastUse = 0
   #string: StringRegister | undefined
   #expiry: PartRegisters['expiry'] | undefined
@@ -159,7 +159,7 @@ export class CrdtKey {
     return type
   }
 
-  /** Tombstones must not count: replicas collect them at different times. */
+  /** Whether the type `one` was written after `other`. Tombstones must not count: replicas collect them at different times. */
   private isLater(one: TypeName, other: TypeName): boolean {
     const difference = this.lastWrite(one) - this.lastWrite(other)
     // Two nodes can write with the same timestamp. The type names break the tie, because the order of the parts differs between
@@ -247,7 +247,7 @@ export class CrdtKey {
     return this.#parts?.get(part)?.liveCount ?? 0
   }
 
-  /** The same for all parts together. */
+  /** How many fields or members all parts have together. */
   get elementCount(): number {
     let count = 0
     if (this.#parts !== undefined) for (const { liveCount } of this.#parts.values()) count += liveCount

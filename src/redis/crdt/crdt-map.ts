@@ -50,7 +50,7 @@ interface KeyPage {
   readonly last: Hashed | undefined
 }
 
-/** `crdtKey` can be missing for a packed key, which always has a value. */
+/** Selects keys. `crdtKey` may be missing for a packed key; such a key always has a value. */
 type KeyFilter = (expiresAt: number, crdtKey?: CrdtKey) => boolean
 
 /** Tombstones of the same second are collected together. */
@@ -60,7 +60,7 @@ const tombstoneBucketSpan = timestampAt(1_000)
 const unindexedCountMax = 4_096
 const pageSize = 256
 
-/** More would be evicted from the CPU cache before their use. */
+/** The most keys to prefetch at once. More would be evicted from the CPU cache before their use. */
 const prefetchedCountMax = 1_000
 
 /** The CRDTs of all keys of one replica, by slot. */
@@ -68,11 +68,11 @@ export class CrdtMap {
   readonly #slots: (Slot | undefined)[] = new Array(slotCount).fill(undefined)
   readonly #packed: PackedKeys
   readonly #seed: number
-  /** By bucket. A register is listed once, however often clients write and delete it. */
+  /** The registers that are tombstones, by the second of their last change. A register is listed at most once. */
   readonly #tombstones = new Map<number, StringMap<RegisterName>>()
   /**
-   * New slots maintain their digests from the start. Otherwise the first `digestOf` computes one, which takes a second for a slot
-   * with a million registers.
+   * If true, a new slot maintains its digest from the start. Otherwise the first `digestOf` computes it, which takes a second for
+   * a slot with a million registers.
    */
   keepsDigests = false
   #digests: SlotDigests | undefined
@@ -80,7 +80,7 @@ export class CrdtMap {
   watermark: Timestamp = 0
   /** An estimate of the memory of all values. */
   usedBytes = 0
-  /** The keys with a TTL, including expired ones that are not deleted yet. */
+  /** The number of keys with a TTL, including expired ones that are not deleted yet. */
   expiringCount = 0
   /** The slot at which `expiredKeys` continues. */
   #expirySlot = 0
@@ -95,7 +95,10 @@ export class CrdtMap {
     this.#seed = seed
   }
 
-  /** The state of a key, even of a deleted one, or undefined. It reflects changes only until the next lookup of another key. */
+  /**
+   * Returns the state of a key, even of a deleted one, or undefined.
+   * The result shows later changes only until another key is looked up.
+   */
   key(key: string): CrdtKey | undefined {
     if (key !== this.#lastKey) {
       const packed = this.#packed.get(key)
@@ -115,7 +118,7 @@ export class CrdtMap {
     else this.#packed.use(key, second)
   }
 
-  /** The last `second` of `use`, or 0. */
+  /** Returns the value that `use` last stored for a key, or 0. */
   lastUse(key: string): number {
     const crdtKey = this.key(key)
     return crdtKey === undefined || this.#isLastObject ? (crdtKey?.lastUse ?? 0) : this.#packed.lastUse(key)
@@ -138,7 +141,10 @@ export class CrdtMap {
     for (const slot of this.#slots) yield* slot?.keys?.values() ?? []
   }
 
-  /** `isSuccessor`: the update was derived from the current state, and so simply replaces it. */
+  /**
+   * Merges an update into its register.
+   * With `isSuccessor`, the update was derived from the current state, and simply replaces it.
+   */
   merge(update: Update, isSuccessor = false): RegisterChange {
     const { key, part, field } = update
     const found = this.key(key)
@@ -165,7 +171,7 @@ export class CrdtMap {
     const bytes = bytesOfRegister(part, name, after)
     this.usedBytes += bytes - oldBytes
     if (part === 'string' || (oldBytes > 0 && bytes > 0) || oldBytes === bytes) return
-    // The first element has come, or the last one has gone.
+    // The collection's own overhead counts from its first element until its last one is removed.
     if (crdtKey.count(part) === Number(bytes > 0))
       this.usedBytes += Math.sign(bytes - oldBytes) * bytesOfCollection(key)
   }
@@ -182,7 +188,7 @@ export class CrdtMap {
     if (update.register.seen.length === 0) this.#purge(this.key(update.key) as CrdtKey, update)
   }
 
-  /** Call it before a new key is stored. */
+  /** Prepares the slot and its index for a new key. Call it before the key is stored. */
   #addKey(key: string): void {
     const number = slotOf(key)
     const slot = this.#slots[number] ?? this.#beginSlot(number)
@@ -212,7 +218,7 @@ export class CrdtMap {
     this.#digests.follow(slot, registers)
   }
 
-  /** The key must exist. */
+  /** Returns the slot of a key, which must exist. */
   #slotOf(key: string): Slot {
     return this.#slots[slotOf(key)] as Slot
   }
@@ -275,7 +281,9 @@ export class CrdtMap {
     if (slot.index?.remove(hashed(tombstone.key)) === true && slot.index.count === 0) slot.index = undefined
   }
 
-  /** Deletes a slot without tombstones, because only other nodes store it. Returns false if it was empty. */
+  /**
+   * Deletes all keys of a slot that only other nodes store from now on, and leaves no tombstones. Returns false if it was empty.
+   */
   drop(slot: number): boolean {
     const keys = [...this.#keysOf(slot, () => true)]
     for (const key of keys) {
@@ -303,14 +311,14 @@ export class CrdtMap {
     return this.#pagesOf(slot, isLiveAt(nowMs))
   }
 
-  /** The same pages, with all keys that `usedBytes` counts, or with those that `expiringCount` counts. */
+  /** Like `liveKeysOf`, but with all keys that `usedBytes` counts ('all'), or those that `expiringCount` counts ('expiring'). */
   storedKeysOf(slot: number, among: 'all' | 'expiring'): Iterable<readonly string[]> {
     if (among === 'all') return this.#pagesOf(slot, isLiveAt(Number.NEGATIVE_INFINITY))
     const { firstExpiry, pass } = this.#slots[slot] ?? {}
     return Number.isFinite(firstExpiry) || pass !== undefined ? this.#pagesOf(slot, Number.isFinite) : []
   }
 
-  /** The number of the live keys, in one step. */
+  /** Returns the number of live keys in a slot, without pausing. */
   liveCountOf(slot: number, nowMs: number): number {
     const { firstExpiry, keys } = this.#slots[slot] ?? {}
     if (firstExpiry === undefined) return 0
@@ -320,7 +328,7 @@ export class CrdtMap {
     return count
   }
 
-  /** The same number, as a sum with bounded work for each term. */
+  /** Yields numbers whose sum is `liveCountOf`. Each takes bounded work, so the caller can pause between them. */
   *liveCountsOf(slot: number, nowMs: number): Iterable<number> {
     const { firstExpiry, keys } = this.#slots[slot] ?? {}
     if (firstExpiry === undefined) return
@@ -328,7 +336,7 @@ export class CrdtMap {
     else for (const page of this.liveKeysOf(slot, nowMs)) yield page.length
   }
 
-  /** A key that exists during the whole walk is in exactly one page. */
+  /** Returns the wanted keys of a slot in pages. A key that exists during the whole walk is in exactly one page. */
   #pagesOf(slot: number, isWanted: KeyFilter): Iterable<readonly string[]> {
     // Most slots of a small database are empty, and a generator for each would cost more than the rest of a KEYS.
     return this.#slots[slot] === undefined ? [] : this.#walk(slot, isWanted)

@@ -20,13 +20,13 @@ export class SlotDigests {
   readonly #halves = new Int32Array(2 * slotCount)
   readonly #isFollowed = new Uint8Array(slotCount)
 
-  /** Undefined if the slot is not followed. */
+  /** Returns the digest of a slot, or undefined if `follow` has not been called for it. */
   of(slot: number): number | undefined {
     if (this.#isFollowed[slot] === 0) return undefined
     return numberOf(this.#halves[2 * slot] as number, this.#halves[2 * slot + 1] as number)
   }
 
-  /** `registers` are all that the slot has now. */
+  /** Starts to maintain the digest of a slot. `registers` must be all registers that the slot has. */
   follow(slot: number, registers: Iterable<RegisterContent>): void {
     this.#halves.set(halvesOf(registers), 2 * slot)
     this.#isFollowed[slot] = 1

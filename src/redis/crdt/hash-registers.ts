@@ -3,19 +3,19 @@ import { hashOfString } from '../structures/index.ts'
 import { PackedKeys } from './packed-keys.ts'
 import type { StringRegister } from './string.ts'
 
-/** For fewer fields, packing would need more memory than it saves. */
+/** A hash begins to pack its fields at this many. For fewer, packing would need more memory than it saves. */
 const objectCountMax = 512
-/** A walk over the fields lists the names of one chain at a time. */
+/** Packed fields are spread over this many chains, so that an iteration has to list the names of only one chain at a time. */
 const chainCount = 64
 
 /** The registers of a hash by their fields. A large hash packs them where it can. */
 export class HashRegisters {
-  /** A field that is here never moves into a cell. */
+  /** The registers that are not packed. A field that is here never moves into a cell. */
   readonly #objects = new StringMap<StringRegister>()
   #packed: PackedKeys | undefined
   readonly #seed: number
 
-  /** `seed` is that of `PackedKeys`. */
+  /** `seed` is the hash seed for `PackedKeys`. */
   constructor(seed: number) {
     this.#seed = seed
   }

@@ -5,8 +5,8 @@ import type { Register } from './register.ts'
 const siblingBytesMax = 1024 * 1024
 
 /**
- * Returns updates that merge into this one. Concurrent writes of large values can together exceed a chunk of a snapshot, so each
- * part then has the writes of one actor, and none replaces a value of another.
+ * Splits an update into smaller ones whose merge gives it again. Concurrent writes of large values can together exceed a chunk of
+ * a snapshot. In that case each resulting update has the writes of one actor, and replaces no value of another.
  */
 export function withoutLargeSiblings(update: Update): readonly Update[] {
   if (!hasLargeSiblings(update)) return [update]

@@ -42,7 +42,7 @@ export class ListRegisters implements Iterable<[string, StringRegister]> {
     if (!this.#removed.delete(field)) this.elements.remove(elementAt(field))
   }
 
-  /** A snapshot reads a part at a time while the list changes, and must miss no element. */
+  /** Iterates over a copy of the elements, because a snapshot reads in steps while the list changes, and must miss no element. */
   *[Symbol.iterator](): Iterator<[string, StringRegister]> {
     for (const { position, register } of this.elements.slice(0, this.elements.count))
       yield [`${position}`, register]

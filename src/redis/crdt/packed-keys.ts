@@ -11,9 +11,9 @@ export interface PackedRegisters {
   readonly expiry: Register<number, never> | undefined
 }
 
-/** The layout of a cell. The string follows the name; a counter has `f64 since | i64 total` there. */
+/** The offsets of the fields of a cell. The string follows the name; a counter has `f64 since | i64 total` in its place. */
 const at = {
-  /** i32. The neighbours are keys of the same chain. */
+  /** i32: the cells of the next and the previous key in the same chain. */
   next: 0,
   previous: 4,
   /** u16 */
@@ -32,7 +32,7 @@ const at = {
   name: 50,
 } as const
 
-/** A larger key stays on the heap. */
+/** The largest cell, in bytes. A larger key stays on the heap. */
 export const packedSizeMax = 4_096
 const tableBits = 6
 const counterMark = 0xffff
@@ -59,9 +59,9 @@ export class PackedKeys {
   readonly #seed: number
   readonly #chainOf: (key: string) => number
   #size = 0
-  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
+  /** `prefetch` stores a checksum of what it reads here, because V8 could otherwise drop the reads. */
   prefetched = 0
-  /** Caches the last lookup: a change follows its lookup. */
+  /** Caches the last lookup, because a key is usually changed right after it was looked up. */
   #key: string | undefined
   #hash = 0
   #cell = noCell
@@ -158,10 +158,10 @@ export class PackedKeys {
     this.#cells.tidySome()
   }
 
-  /** The key must exist. */
+  /** Stores the access data of a key, which must exist. See `CrdtMap.use`. */
   use(key: string, second: number): void {
     const cell = this.#find(key)
-    // Every read passes here, and V8 does not inline the store in `#write`.
+    // This repeats the code of `#write`, because every read passes here and V8 does not inline that method.
     this.#cells.pageOf(cell).numbers.setInt32(this.#cells.offsetOf(cell) + at.used, second, true)
   }
 
@@ -207,7 +207,9 @@ export class PackedKeys {
     return true
   }
 
-  /** The key's cell, with this size. If that is too large, it deletes the key. */
+  /**
+   * Returns the key's cell, created or resized to `size`. If that is too large to pack, it deletes the key and returns `noCell`.
+   */
   #cellFor(key: string, size: number): Cell {
     const old = this.#find(key)
     if (size > packedSizeMax) {

@@ -19,23 +19,23 @@ export type Write = Omit<DottedValue<unknown>, 'value'>
 /** One actor's share of a counter. */
 export interface Sum<N extends Amount = Amount> {
   readonly actor: Actor
-  /** The first increment. Once the whole sum is reset, the next increment begins a new one. */
+  /** The timestamp of the first increment. Once the whole sum is reset, the next increment begins a new sum. */
   readonly since: Timestamp
-  /** The last increment. */
+  /** The timestamp of the last increment. */
   readonly timestamp: Timestamp
   readonly total: N
   /** The increments up to here are reset, because a write or a delete has seen them. */
   readonly replacedThrough: Timestamp
-  /** Their part of `total`. */
+  /** The part of `total` that comes from the increments that are reset. */
   readonly replaced: N
 }
 
 /** The actor of all writes that Paxos has chosen. Those of one key are totally ordered, so they can share an actor. */
 export const casActor: Actor = 0
-/** The same for the writes that leave their key an ordinary one. */
+/** The actor of the writes that Paxos has chosen, but that do not make their key linearizable. */
 export const ordinaryCasActor: Actor = 2 ** 31 - 1
 
-/** Longer than a Paxos round can take, including delayed requests. */
+/** A span of time that is longer than a Paxos round can take, including delayed requests. */
 const paxosDelay = timestampAt(60_000)
 
 export type Amount = bigint | number
@@ -52,8 +52,8 @@ export const emptyRegister: Register<never, never> = nothing
 const noValues: readonly never[] = []
 
 /**
- * The compact form of the common counter: one actor has incremented, and nothing else has happened. The lists would be ten
- * objects, allocated anew by each increment.
+ * The compact form of the common counter: one actor has incremented, and nothing else has happened. The general form, with its
+ * lists, would be ten objects, allocated anew by each increment.
  */
 export class LoneSum<N extends Amount> implements Register<never, N> {
   readonly actor: Actor
@@ -138,7 +138,8 @@ export function lastWrite(register: Register<unknown>): Timestamp {
 }
 
 /**
- * The time of the last write or delete, or 0. A Paxos write counts later than its timestamp, which was taken before the round.
+ * Returns the time of the last write or delete, or 0. A Paxos write counts as `paxosDelay` later than its timestamp, because that
+ * was taken before the round.
  */
 export function lastChange({ seen }: Register<unknown>): Timestamp {
   return seen.reduce(
@@ -210,7 +211,7 @@ function inOrder<N extends Amount>(sums: Sum<N>[]): Sum<N>[] {
   return sums.sort((one, other) => one.actor - other.actor)
 }
 
-/** Both are of the same type. */
+/** Adds two amounts of the same type. The casts only satisfy the compiler. */
 function plus<N extends Amount>(one: N, other: N): N {
   return ((one as number) + (other as number)) as N
 }

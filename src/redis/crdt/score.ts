@@ -7,7 +7,7 @@ export type ScoreRegister = Register<number, number>
 export function scoreOf(register: ScoreRegister): number | undefined {
   if (!hasValue(register)) return undefined
   const start = register.values.at(-1)?.value ?? 0
-  // Always in the same order, because float addition is not associative.
+  // The sums are always added in the order of their actors, because float addition is not associative.
   const score = countingSums(register).reduce((sum, { total, replaced }) => sum + (total - replaced), start)
   // The sums of two actors can be opposite infinities.
   return Number.isNaN(score) ? start : score

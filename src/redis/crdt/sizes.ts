@@ -3,7 +3,7 @@ import { LoneValue } from '../clocks/index.ts'
 import type { CrdtKey, PartName } from './crdt-key.ts'
 import { hasValue, type Register } from './register.ts'
 
-/** Besides the characters of the name and the value. */
+/** The estimated memory of a register, without the characters of its name and value. */
 const overheadBytes: Readonly<Record<PartName, number>> = {
   string: 72,
   expiry: 0,
@@ -14,10 +14,10 @@ const overheadBytes: Readonly<Record<PartName, number>> = {
   stream: 200,
 }
 const collectionBytes = 600
-/** `bytesOfKey` looks at so many elements, and skips at most so many tombstones. */
+/** `bytesOfKey` looks at no more registers of a collection than this, including tombstones. */
 const sampledCountMax = 256
 
-/** `name` is the key of a string, and the field of any other register. */
+/** Estimates the memory of a register. `name` is the key for a string, and the field for any other register. */
 export function bytesOfRegister(part: PartName, name: string, register: Register<unknown>): number {
   if (register instanceof LoneValue) return overheadBytes[part] + name.length + sizeOf(register.value)
   if (!hasValue(register)) return 0
@@ -29,7 +29,7 @@ export function bytesOfCollection(key: string): number {
   return collectionBytes + key.length
 }
 
-/** The visible value of a key. That of a large collection is extrapolated. */
+/** Estimates the memory of a key's visible value. For a large collection, it extrapolates from a sample. */
 export function bytesOfKey(key: string, crdtKey: CrdtKey): number {
   const { type = 'string' } = crdtKey
   if (type === 'string') return bytesOfRegister(type, key, crdtKey.register(type, ''))

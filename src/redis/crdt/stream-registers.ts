@@ -35,7 +35,7 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   /** Undefined until the first idempotent XADD. */
   producers: StreamProducers | undefined
   readonly #groups = new StreamGroups()
-  /** All but the entries that exist. */
+  /** All registers except those of existing entries: the stream itself, groups, producers, and the tombstones of entries. */
   readonly #others = new StringMap<StringRegister>()
 
   get groups(): ReadonlyMap<string, StreamGroup> {
@@ -51,7 +51,8 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   }
 
   set(field: string, register: StringRegister): void {
-    // A Map keeps each deleted entry until it is rebuilt, so deleting a field for each write would make it slower each time.
+    // Only the field of an entry is deleted first. A Map keeps each deleted entry until it is rebuilt, so deleting other fields
+    // on each write would make it ever slower.
     if (isEntryField(field)) this.delete(field)
     if (isEntryField(field) && hasValue(register)) this.#entries.add(new Entry(field, register))
     else {
@@ -66,7 +67,7 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
     if (!this.#others.delete(field)) this.#entries.remove(new Entry(field))
   }
 
-  /** A snapshot reads a part at a time while the stream changes, and must miss no entry. */
+  /** Iterates over a copy of the entries, because a snapshot reads in steps while the stream changes, and must miss no entry. */
   *[Symbol.iterator](): Iterator<[string, StringRegister]> {
     for (const { id, register } of this.#entries.slice(0, this.#entries.count)) yield [id, register]
     yield* this.#others

@@ -13,7 +13,7 @@ export function stringOf(register: StringRegister): string | undefined {
   if (register instanceof LoneValue) return register.value
   const value = register.values.at(-1)?.value
   if (countingSums(register).length === 0) return value
-  // One node can increment while another writes a non-integer.
+  // One node can increment while another writes a non-integer. The increments are then ignored.
   return integerIn(register)?.toString() ?? value
 }
 

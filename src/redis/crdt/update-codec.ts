@@ -63,7 +63,7 @@ export function writeUpdate(writer: ByteWriter, { key, part, field, register }: 
   }
 }
 
-/** The same bytes, without making the lists. */
+/** Writes the same bytes as the general code in `writeUpdate`, without creating the register's lists. */
 function writeLoneRegister(writer: ByteWriter, register: LoneValue<unknown> | LoneSum<Amount>): void {
   const { actor, timestamp } = register
   writer.varint(1)
@@ -88,7 +88,7 @@ function writeLoneRegister(writer: ByteWriter, register: LoneValue<unknown> | Lo
   writeContent(writer, typeof total === 'bigint' ? '0' : 0)
 }
 
-/** Errors: `frame-malformed`. */
+/** Reads an update that `writeUpdate` has written. Errors: `frame-malformed`. */
 export function readUpdate(reader: ByteReader): Update {
   const part = parts[reader.u8() - 1]
   if (part === undefined) throw new QuorateError('frame-malformed', 'an update has an unknown part')
@@ -170,7 +170,7 @@ function readContent(reader: ByteReader, content: Content): string | number | tr
   return content === 'number' ? readNumber(reader) : true
 }
 
-/** Valid until the next call. */
+/** Returns the eight bytes of a double, in a buffer that the next call overwrites. */
 function bytesOf(number: number): Uint8Array {
   float.setFloat64(0, number, true)
   return floatBytes
