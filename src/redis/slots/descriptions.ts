@@ -18,7 +18,10 @@ export function describeSlots({ primaries }: Topology): Reply {
     .map(({ first, end, node, replicas }) => [first, end - 1, ...[node, ...replicas].map(describe)])
 }
 
-/** CLUSTER SHARDS. No offset spans several logs. Clients take 0 for a replica that has no data yet. */
+/**
+ * CLUSTER SHARDS.
+ * The replication offset is always 1: no real offset spans several logs, and clients take 0 for a replica that has no data yet.
+ */
 export function describeShards({ primaries }: Topology): Reply {
   const describe = ({ id, host, port, isSecure, isUp }: Endpoint, at: number): Reply => ({
     map: [
@@ -41,7 +44,7 @@ export function describeShards({ primaries }: Topology): Reply {
   }))
 }
 
-/** The lines of CLUSTER NODES: for each primary its own, and then those of its replicas. */
+/** Returns the lines of CLUSTER NODES for one primary: its own, and then those of its replicas. */
 export function describeNodes(
   { self, epoch }: Topology,
   { node: primary, ranges, replicas }: Primary,

@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/index.ts'
 import { slotCount } from '../structures/index.ts'
 
-/** Half-open. */
+/** The slots in [first, end). */
 export interface SlotRange {
   readonly first: number
   readonly end: number
@@ -17,10 +17,10 @@ export interface Shard extends ShardStart, SlotRange {}
 
 /** The shard of each slot. */
 export class SlotTable {
-  /** In the order of their slots. */
+  /** The shards, in the order of their slots. */
   readonly shards: readonly Shard[]
 
-  /** In any order, and perhaps with repeats. One of them has slot 0. */
+  /** `starts` may be in any order and have repeats. One of them must begin at slot 0. */
   constructor(starts: Iterable<ShardStart>) {
     const sorted = [...new Map(Array.from(starts, ({ first, group }) => [first, group]))].sort(
       ([one], [other]) => one - other,
@@ -48,7 +48,7 @@ export class SlotTable {
   }
 }
 
-/** Gives each of the groups about as many slots. */
+/** Divides the slots evenly among the groups. */
 export function evenStarts(groups: readonly number[]): ShardStart[] {
   return groups.map((group, at) => ({ group, first: Math.round((at * slotCount) / groups.length) }))
 }

@@ -11,17 +11,17 @@ export interface Endpoint {
 }
 
 export interface ShardState extends SlotRange {
-  /** Undefined: none is known, or it is down. */
+  /** The shard's leader. Undefined if none is known, or if it is down. */
   readonly leader: NodeId | undefined
   readonly term: number
   /** The voters that keep up with the leader. */
   readonly replicas: readonly NodeId[]
 }
 
-/** A shard in the terms of Redis. */
+/** A node that clients see as a primary, with its slots and replicas: what Redis calls a shard. */
 export interface Primary {
   readonly node: Endpoint
-  /** Ascending, and not adjacent. None if the node leads nothing, and is no replica either. */
+  /** The node's slots, ascending and with adjacent ranges joined. Empty if the node leads nothing and is no replica either. */
   readonly ranges: readonly SlotRange[]
   readonly replicas: readonly Endpoint[]
 }
@@ -29,15 +29,16 @@ export interface Primary {
 export interface Topology {
   readonly self: NodeId
   readonly primaries: readonly Primary[]
-  /** The slots of the shards without a leader. */
+  /** The number of slots whose shards have no leader. */
   readonly failedSlotCount: number
-  /** It rises with each election and split. */
+  /** The sum of the shards' terms, so it rises with each election and split. */
   readonly epoch: number
 }
 
 /**
- * The primary of a shard is its leader. If that has no address or is down, another node stands in and forwards the commands,
- * because clients fail on a slot without a primary. `shards` are ascending, and `nodes` include this one, which is up.
+ * Returns the topology that clients are shown. The primary of a shard is its leader. If the leader has no address or is down,
+ * another node is shown in its place and forwards the commands, because clients fail on a slot without a primary. `shards` must
+ * be ascending, and `nodes` must include this node, as up.
  */
 export function topologyOf(
   self: NodeId,
