@@ -36,7 +36,7 @@ export class Crc64 {
     }
   }
 
-  /** Eight bytes, little-endian. */
+  /** The checksum as eight bytes, little-endian. */
   get text(): string {
     const bytesOf = (half: number): number[] => [0, 8, 16, 24].map((shift) => (half >>> shift) & 255)
     return String.fromCharCode(...bytesOf(this.#low), ...bytesOf(this.#high))

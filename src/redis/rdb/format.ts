@@ -2,7 +2,9 @@ import { QuorateError } from '../../base/util/index.ts'
 
 export type ValueType = 'string' | 'list' | 'set' | 'sortedSet' | 'hash' | 'stream'
 
-/** Times are Unix milliseconds, and Infinity is never. Stream ids have the form `1700000000000-0`. */
+/**
+ * A field of a hash. In this file, times are Unix milliseconds, Infinity is never, and stream ids look like `1700000000000-0`.
+ */
 export interface Field {
   readonly field: string
   readonly value: string
@@ -30,7 +32,7 @@ export interface Pending {
 export interface Consumer {
   readonly name: string
   readonly seenMs: number
-  /** Undefined if it has never got an entry. */
+  /** When the consumer last got an entry. Undefined if it never did. */
   readonly activeMs: number | undefined
   readonly pending: readonly Pending[]
 }
@@ -38,7 +40,7 @@ export interface Consumer {
 export interface Group {
   readonly name: string
   readonly lastId: string
-  /** Undefined if unknown. */
+  /** The number of entries that the group has read. Undefined if unknown. */
   readonly readCount: number | undefined
   readonly consumers: readonly Consumer[]
   /** The pending entries that XNACK has released, the earliest first. */
@@ -54,14 +56,14 @@ export interface Producer {
 /** The state of XADD IDMP. */
 export interface Deduplication {
   readonly seconds: number
-  /** For each producer. */
+  /** The most idempotent ids that are kept for each producer. */
   readonly countMax: number
   readonly addedCount: number
   readonly duplicateCount: number
   readonly producers: readonly Producer[]
 }
 
-/** Of a stream that has never used the feature. */
+/** The state of a stream that has never used XADD IDMP. */
 export const noDeduplication: Deduplication = {
   seconds: 100,
   countMax: 100,
@@ -93,7 +95,7 @@ export interface StreamValue extends Collection<'stream', Entry>, StreamState {
   readonly deduplication: Deduplication | undefined
 }
 
-/** What the writer takes. It reads `items` once, as far as it has written. */
+/** A value as the writer takes it. The writer iterates over `items` once, and only as far as its output is consumed. */
 export type Value =
   | { readonly type: 'string'; readonly value: string }
   | Collection<'list' | 'set', string>
@@ -124,7 +126,7 @@ export const codes = {
   stream2: 19,
   setListpack: 20,
   stream3: 21,
-  /** These two are from the release candidates of Redis 7.4. Valkey's format gives the first another meaning. */
+  /** These two types are from the release candidates of Redis 7.4. In Valkey's format, 22 has another meaning. */
   earlyHashWithTtls: 22,
   earlyHashListpackWithTtls: 23,
   hashWithTtls: 24,

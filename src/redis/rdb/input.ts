@@ -20,13 +20,13 @@ const [length32, length64, firstEncoding, lzf] = [0x80, 0x81, 0xc0, 0xc3]
  *     string = length bytes | 0xc0 i8 | 0xc1 i16 | 0xc2 i32 | 0xc3 length length LZF
  */
 export class Input {
-  /** The next step needs `push` or `end`. */
+  /** True while the reader waits for bytes. Call `push` or `end` before the next step. */
   isStarved = false
   readonly #stringSizeMax: number
   readonly #crc = new Crc64()
   #bytes: Uint8Array
   #at = 0
-  /** The bytes before `#bytes`. The checksum covers them. */
+  /** The number of bytes that came before `#bytes`. `#crc` covers exactly those. */
   #passedBytes = 0
   #queue: Uint8Array[] = []
   #queuedBytes = 0
@@ -42,7 +42,7 @@ export class Input {
     return this.#passedBytes + this.#at
   }
 
-  /** The bytes must not change afterwards. */
+  /** Adds a chunk, which must not change afterwards. */
   push(bytes: Uint8Array): void {
     this.#queue.push(bytes)
     this.#queuedBytes += bytes.length
@@ -91,7 +91,7 @@ export class Input {
     return Number((yield* this.view(8)).getBigInt64(0, true))
   }
 
-  /** Beyond 2^53 it is not exact. */
+  /** Reads a length. A value beyond 2^53 is rounded. */
   *length(): Steps<number> {
     const first = yield* this.byte()
     return first < 0x40 ? first : Number(yield* this.#lengthAfter(first))

@@ -1,7 +1,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import { damaged } from './format.ts'
 
-/** Three bytes can stand for 264. */
+/** The highest ratio of LZF: a reference of three bytes expands to at most 264. */
 const ratioMax = 88
 const stepBytes = 64 * 1024
 

@@ -32,7 +32,7 @@ export function writeBigEndian(number: bigint): string {
 }
 
 export function writeTime(ms: number): string {
-  // The highest time of Redis becomes 2^63 as a double.
+  // The highest time of Redis, 2^63 - 1, is rounded to 2^63 as a double, which would overflow.
   return writeInteger(ms >= 2 ** 63 ? 2n ** 63n - 1n : Math.round(ms), 8)
 }
 

@@ -1,4 +1,4 @@
-/** The compact encodings in which Redis keeps several items in one string. Their integers become digits. */
+/** The items of one of the compact encodings in which Redis keeps several items in one string. Integers are given as digits. */
 import { latin1FromRange } from '../../base/util/index.ts'
 import { damaged } from './format.ts'
 import { integerAt, viewOf } from './input.ts'
@@ -6,7 +6,7 @@ import { integerAt, viewOf } from './input.ts'
 export type Items = Generator<string, void, void>
 
 const endMark = 0xff
-/** The count of a longer listpack or ziplist. */
+/** The count in the header of a listpack or ziplist that has too many items for 16 bits. */
 const countUnknown = 0xffff
 /** The sizes of integers, by their first byte. */
 const listpackIntegers: Readonly<Record<number, number>> = { 241: 2, 242: 3, 243: 4, 244: 8 }
@@ -70,7 +70,8 @@ export function* listpackItems(bytes: Uint8Array): Items {
     const start = cursor.at - 1
     const item = listpackItem(cursor, first)
     const size = cursor.at - start
-    // Later versions take one byte less for 2^14 - 1 and its like. Then the first byte is not 0.
+    // The backward size is skipped.
+    // For sizes such as 2^14 - 1, Redis 7.0 writes it with a leading zero byte, and later versions write one byte less.
     cursor.skip(backwardSizeBytes(bytes[cursor.at] === 0 ? size : size - Number(size > 128)))
     count++
     yield item
@@ -87,7 +88,10 @@ function listpackItem(cursor: Cursor, first: number): string {
   return first === 0xf0 ? cursor.string(cursor.u32()) : cursor.integer(listpackIntegers[first])
 }
 
-/** Seven bits fit into a byte, but Redis 7.0 takes the next size one number early. */
+/**
+ * Returns how many bytes the backward size of a listpack item takes.
+ * Each holds seven bits, but Redis 7.0 adds a byte one number earlier than it must.
+ */
 export function backwardSizeBytes(size: number): number {
   return size < 128 ? 1 : size < 2 ** 14 - 1 ? 2 : size < 2 ** 21 - 1 ? 3 : size < 2 ** 28 - 1 ? 4 : 5
 }

@@ -55,7 +55,7 @@ function* seal(body: readonly string[], version: number): Steps<string> {
   return [...chunks, crc.text].join('')
 }
 
-/** Undefined if the version or the checksum is wrong. */
+/** Checks a payload and returns its body. Undefined if the version or the checksum is wrong. */
 export function* openPayload(text: string): Steps<Payload | undefined> {
   const end = text.length - versionSize - checksumSize
   const version = text.charCodeAt(end) | (text.charCodeAt(end + 1) << 8)

@@ -18,7 +18,7 @@ import {
 import type { Input } from './input.ts'
 import { encodingOf, readModuleName } from './read-value.ts'
 
-/** A key is followed by the parts of its value. Old versions of Redis wrote keys without any. */
+/** What the reader of a file emits. A key is followed by the parts of its value; old versions of Redis also wrote empty keys. */
 export type FileItem =
   | Part
   | {
@@ -36,7 +36,7 @@ export type FileItem =
 const header = /^(?:REDIS([0-9]{4})|VALKEY([0-9]{3}))/
 const headerSize = 9
 const firstVersionWithChecksum = 5
-/** Lower bytes are types of values. */
+/** A byte from this value on is an opcode. A lower one is the type of a value. */
 const firstOpcode = 240
 
 /** Whether a file with these first bytes is meant to be an RDB file. */
@@ -44,7 +44,7 @@ export function isRdbFile(start: Uint8Array): boolean {
   return header.test(latin1FromBytes(start.subarray(0, headerSize)))
 }
 
-/** Reads up to the end of the checksum. Returns whether there was one: `rdbchecksum no` writes zeros. */
+/** Reads a file and emits its items. Returns whether the file had a checksum: with `rdbchecksum no`, Redis writes zeros. */
 export function* readFile(input: Input, emit: (item: FileItem) => void): Steps<boolean> {
   const version = yield* readVersion(input)
   let [database, expiresAt] = [0, Number.POSITIVE_INFINITY]

@@ -7,7 +7,7 @@
  *     consumer = name, seen time, [3: active time], length id*
  *     producer = name, length (idempotent id, id)*
  *
- * Brackets have the first version with these items.
+ * A number in brackets is the first version of the stream format that has these items.
  */
 import { type Steps, StringSet } from '../../base/util/index.ts'
 import {
@@ -26,10 +26,10 @@ import { type Items, listpackItems, nextInteger, nextOf } from './packed.ts'
 /** The flags of an entry. */
 const deletedFlag = 1
 export const sameNamesFlag = 2
-/** More than a request can have. */
+/** The most fields of an entry that the reader accepts. A request cannot have that many. */
 const nameCountMax = 1024 * 1024
 
-/** Here an id is one number of 128 bits. */
+/** Reads a stream and emits its parts. Within this file, an id is one number of 128 bits. */
 export function* readStream(input: Input, emit: Emit, version: number): Steps<void> {
   let [count, lowest, highest] = [0, 0n, 0n]
   for (let left = yield* input.length(); left > 0; left--) {
@@ -57,7 +57,7 @@ export function* readStream(input: Input, emit: Emit, version: number): Steps<vo
     const name = yield* readNewName(input, names)
     const groupId = yield* readId(input)
     const stored = version >= 2 ? yield* input.length() : estimateRead(groupId, { count, lowest, lastId })
-    // Redis writes -1 for unknown, without a sign.
+    // Redis writes an unknown count as -1, which reads as the highest unsigned number.
     const readCount = stored >= 0 && Number.isSafeInteger(stored) ? stored : undefined
     emit({
       kind: 'group',
@@ -71,7 +71,10 @@ export function* readStream(input: Input, emit: Emit, version: number): Steps<vo
   if (version >= 4) yield* readDeduplication(input, emit)
 }
 
-/** Version 1 has no count of the entries that a group has read. As in Redis, it is known at the ends of the stream. */
+/**
+ * Returns how many entries a group at `id` has read, or -1 if unknown. Version 1 does not store that count. As in Redis, it can
+ * be derived only at the two ends of the stream.
+ */
 function estimateRead(
   id: bigint,
   { count, lowest, lastId }: { count: number; lowest: bigint; lastId: bigint },
@@ -80,7 +83,7 @@ function estimateRead(
   return id <= lowest ? Number(id === lowest) : -1
 }
 
-/** Undefined stands for a deleted entry, or for a step of other work. */
+/** Yields the entries of a node. Undefined is yielded for a deleted entry, and wherever the caller should end a step. */
 function* entriesOf(
   base: bigint,
   items: Items,
@@ -113,7 +116,7 @@ function* entriesOf(
   expect(liveCount === 0)
 }
 
-/** Each pending entry of the group must belong to exactly one consumer, or be released. */
+/** Reads the pending entries and consumers of a group. Each pending entry must belong to exactly one consumer, or be released. */
 function* readConsumers(input: Input, version: number): Steps<Pick<Group, 'consumers' | 'released'>> {
   const unowned = new Map<string, Pending>()
   for (let left = yield* input.length(); left > 0; left--) {
@@ -148,7 +151,7 @@ function* takePending(input: Input, unowned: Map<string, Pending>): Steps<readon
   return pending
 }
 
-/** Redis writes it for every stream. It is emitted only if the stream has used it. */
+/** Reads the state of XADD IDMP. Redis writes it for every stream, so it is emitted only if it differs from the defaults. */
 function* readDeduplication(input: Input, emit: Emit): Steps<void> {
   const [seconds, countMax] = [yield* input.length(), yield* input.length()]
   const producers: Producer[] = []

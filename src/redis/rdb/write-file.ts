@@ -10,7 +10,7 @@ export function* writeKey(key: string, value: Value, expiresAt: number): Iterabl
   yield* writeValue(value)
 }
 
-/** The same for the payload of DUMP, without its version and checksum. */
+/** Like `writeKey`, for a value that is given as a payload of DUMP. The payload's version and checksum are cut off. */
 export function writeDumpedKey(key: string, payload: string, expiresAt: number): string {
   return writeKeyHead(key, payload.charCodeAt(0), expiresAt) + payload.slice(1, -10)
 }
@@ -39,7 +39,7 @@ export class FileWriter {
     )
   }
 
-  /** For keys and databases. */
+  /** Adds the bytes of keys or of `writeDatabase` to the checksum, and returns them. */
   add(text: string): string {
     this.#crc.add(bytesFromLatin1(text))
     return text

@@ -1,4 +1,4 @@
-/** Versions 3 and 5 of the grammar in `read-stream`. */
+/** Writes streams in versions 3 and 5 of the grammar in `read-stream`. */
 import {
   type Deduplication,
   type Entry,
@@ -11,12 +11,14 @@ import { writeBigEndian, writeByte, writeInteger, writeLength, writeString, writ
 import { backwardSizeBytes } from './packed.ts'
 import { sameNamesFlag } from './read-stream.ts'
 
-/** Redis' default. The count of nodes comes first, so their size in bytes cannot decide. */
+/**
+ * The entries in each node, as by default in Redis. Nodes cannot be cut by their size in bytes, because their count comes first.
+ */
 const entriesPerNode = 100
 const unknownCount = 2n ** 64n - 1n
 const deliveryCountMax = 2n ** 63n - 1n
 
-/** Whether it has state that only version 5 holds. */
+/** Whether the stream has state that only version 5 can hold. */
 export function needsVersion5({ deduplication, groups }: StreamValue): boolean {
   return deduplication !== undefined || groups.some(({ released }) => released.length > 0)
 }
@@ -39,7 +41,7 @@ export function* writeStream(stream: StreamValue): Iterable<string> {
   if (isVersion5) yield* writeDeduplication(stream.deduplication ?? noDeduplication)
 }
 
-/** Empty pieces are steps. */
+/** Yields the bytes of one node. The empty strings let the caller end a step while a large node is built. */
 function* writeNode(entries: readonly Entry[]): Iterable<string> {
   const items: string[] = []
   let size = 7
@@ -86,7 +88,7 @@ function integerItem(number: bigint): string {
     : `\xf4${writeInteger(number, 8)}`
 }
 
-/** Groups of seven bits, the highest first. All others have the top bit. */
+/** Appends the item's size in groups of seven bits, the highest first. All bytes but the first have their top bit set. */
 function withBackwardSize(item: string): string {
   const count = backwardSizeBytes(item.length)
   let size = ''
@@ -105,7 +107,7 @@ function* writeGroup(
     writeId(lastId) +
     writeLength(readCount ?? unknownCount) +
     writeLength(pendingCount)
-  // Redis sorts them when it loads them.
+  // The pending entries are written in any order, because Redis sorts them when it loads them.
   for (const pending of lists)
     for (const { id, atMs, count } of pending)
       yield rawId(id) + writeTime(atMs) + writeLength(Number.isSafeInteger(count) ? count : deliveryCountMax)

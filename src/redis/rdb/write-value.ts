@@ -2,13 +2,16 @@ import { codes, type Value, versions } from './format.ts'
 import { writeDouble, writeLength, writeString, writeTime } from './output.ts'
 import { needsVersion5, writeStream } from './write-stream.ts'
 
-/** The type byte. Redis chooses a compact encoding itself when it loads a plain one. */
+/** Returns the type byte of a value. Only plain encodings are written: Redis chooses a compact one itself when it loads. */
 export function codeOf(value: Value): number {
   if (value.type === 'stream') return needsVersion5(value) ? codes.stream5 : codes.stream3
   return value.type === 'hash' && Number.isFinite(value.firstExpiry) ? codes.hashWithTtls : codes[value.type]
 }
 
-/** The version of a payload with this type byte. It is the oldest with that type, because Valkey refuses that of Redis 7.4. */
+/**
+ * Returns the RDB version for a payload with this type byte:
+ * the oldest that has the type, because Valkey refuses the version of Redis 7.4.
+ */
 export function versionFor(code: number): number {
   if (code === codes.stream5) return versions.redis88
   if (code === codes.stream3) return versions.redis72
