@@ -22,7 +22,7 @@ function changesOfMaster(name: string, before: Endpoint, after: Endpoint): reado
   const old = `${name} ${before.host} ${before.port}`
   if (placeOf(before) === placeOf(after))
     return before.isUp === after.isUp ? [] : [[healthOf(after), `master ${old}`]]
-  // node-redis 6.4 does not hear `+switch-master`, because its pattern lacks the plus sign.
+  // `+sdown` is sent as well, because node-redis 6.4 does not hear `+switch-master`: its pattern lacks the plus sign.
   return [
     ['+sdown', `master ${old}`],
     ['+switch-master', `${old} ${after.host} ${after.port}`],

@@ -5,7 +5,8 @@
  * therefore costs a client time, and never gives it a wrong result.
  *
  * Terms
- * - master: the node to which clients are sent. It is the leader of the consistent databases, or a node that stands in for it.
+ * - master: the node to which clients are sent. It is the leader of the consistent databases, or a substitute that forwards to
+ *   it.
  *
  * Invariants
  * 1. Nodes that know the same facts name the same master.

@@ -17,7 +17,7 @@ const rows = [
 ] as const
 const subcommands = subcommandsOf('SENTINEL', rows)
 
-/** An older name, and those of Valkey. */
+/** Other names of subcommands: an older one of Redis, and those of Valkey. */
 const aliases: ReadonlyMap<string, string> = new Map([
   ['SLAVES', 'REPLICAS'],
   ['GET-PRIMARY-ADDR-BY-NAME', 'GET-MASTER-ADDR-BY-NAME'],
@@ -32,10 +32,10 @@ const refusals: readonly (readonly [names: RegExp, reason: string])[] = [
   [/^(DEBUG|INFO-CACHE|PENDING-SCRIPTS)$/, 'it inspects internals of Sentinel that Quorate does not have'],
 ]
 
-/** An error shows so much of an argument. */
+/** An error message shows at most this many bytes of an argument. */
 const shownSizeMax = 128
 
-/** Without a master, each reply is the one after which its clients ask the next Sentinel. */
+/** The reply to each subcommand. Without a master, each gives the reply that makes clients ask the next Sentinel. */
 const replies: Readonly<Record<string, (view: SentinelView) => Reply>> = {
   CKQUORUM: ({ lostMs, sentinels }) =>
     lostMs === undefined
@@ -58,7 +58,7 @@ const replies: Readonly<Record<string, (view: SentinelView) => Reply>> = {
   HELP: () => helpOf('SENTINEL', rows),
 }
 
-/** `args` begin with the name of the command. */
+/** Returns the reply to a SENTINEL request. `args` begin with the name of the command. */
 export function sentinelReply(view: SentinelView, args: readonly string[]): Reply {
   const [, given, name] = args
   if (given === undefined) return wrongCount('sentinel')

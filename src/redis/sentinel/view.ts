@@ -6,12 +6,14 @@ export interface SentinelFacts {
   /** The name by which clients ask for the master. */
   readonly name: string
   readonly self: NodeId
-  /** That of the consistent databases. `unused`: they have no group yet. `lost`: none is known, or it is out of reach. */
+  /**
+   * The leader of the consistent databases. `unused`: they have no group yet. `lost`: no leader is known, or it is out of reach.
+   */
   readonly leader: NodeId | 'unused' | 'lost'
   readonly term: number
   /** The nodes with a replica of these databases. */
   readonly voters: readonly NodeId[]
-  /** Database 0 needs no leader. */
+  /** Whether database 0 is always writable, so that a node can serve it without a leader. */
   readonly isAlwaysWritable: boolean
   /** The Redis addresses of the nodes, and their Sentinel addresses. */
   readonly servers: readonly Endpoint[]
@@ -22,17 +24,17 @@ export interface SentinelFacts {
 export interface SentinelView extends Pick<SentinelFacts, 'name' | 'self' | 'term'> {
   /** `electing`: a request for the master should wait. `down`: its client should ask another node. */
   readonly state: 'up' | 'electing' | 'down'
-  /** Unless the state is `up`, the last master, if there was one. */
+  /** The master. If the state is not `up`, this is the last master, marked as down, or undefined if there never was one. */
   readonly master: Endpoint | undefined
   readonly replicas: readonly Endpoint[]
-  /** Without this node. */
+  /** The other nodes with a Sentinel port. */
   readonly sentinels: readonly Endpoint[]
   readonly quorum: number
-  /** Since when the leader is lost. */
+  /** The time at which the leader was lost. Undefined while it is not lost. */
   readonly lostMs: number | undefined
 }
 
-/** A node that has no leader for longer is probably cut off from the majority. */
+/** How long a lost leader counts as an election. A node that has no leader for longer is probably cut off from the majority. */
 const electionMsMax = 2_000
 
 export function viewOf(facts: SentinelFacts, before: SentinelView | undefined): SentinelView {
@@ -58,7 +60,7 @@ export function viewOf(facts: SentinelFacts, before: SentinelView | undefined): 
   }
 }
 
-/** `host:port`, the name of a replica. */
+/** Returns `host:port`, which Sentinel also uses as the name of a replica. */
 export function placeOf({ host, port }: Endpoint): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
