@@ -4,12 +4,12 @@ import { passwordsIn, type Refusal, readSetUser } from './rules.ts'
 import { excessOf, type HashedPassword, userAfter } from './user-rules.ts'
 
 export interface AclFileUser {
-  /** From 1. */
+  /** The number of the user's line, counted from 1. */
   readonly line: number
   readonly name: string
-  /** Those of the ACL SETUSER that gives the user exactly the rules of its line. */
+  /** The arguments of an ACL SETUSER that gives the user exactly the rules of its line. */
   readonly args: readonly string[]
-  /** It can log in without a password. */
+  /** Whether the user can log in without a password. */
   readonly isOpen: boolean
 }
 
@@ -43,12 +43,15 @@ function readLine(text: string): Omit<AclFileUser, 'line'> | Refusal {
   return excessOf(user) ?? { name: read.name, args, isOpen: user.isOn && user.isNopass }
 }
 
-/** In a file of Redis, `+@all` includes the administrative commands. Each command is fast or slow. */
+/**
+ * Rewrites `+@all` as `+@fast +@slow`. In a file of Redis, `+@all` includes the administrative commands, which it does not here.
+ * The two categories do, because each command is fast or slow.
+ */
 function withAdministration(word: string): readonly string[] {
   return word.replace(/^(\(?)(?:\+@all|allcommands)(\)?)$/i, '$1+@fast +@slow$2').split(' ')
 }
 
-/** The trial needs only to tell passwords apart. */
+/** Returns a cheap placeholder for a hashed password. The dry run in `readLine` only needs to tell passwords apart. */
 function standInFor(password: string): HashedPassword {
   return { hash: `>${password}`, credentials: { bcrypt: password } }
 }

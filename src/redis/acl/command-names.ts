@@ -2,10 +2,14 @@
 import { categories } from '../admin-rules/index.ts'
 import { commandFacts, subcommandsOf, whyLeftOut } from '../commands/index.ts'
 
-/** They reach beyond the keys of a user: to the users of all protocols, to all data, or to other hosts. */
+/**
+ * The commands that only root may run. They reach beyond a user's keys: to the users of all protocols, all data, or other hosts.
+ */
 const rootOnly: ReadonlySet<string> = new Set(['acl|setuser', 'acl|deluser', 'sync', 'migrate'])
 
-/** Redis has these besides those of `whyLeftOut`. Nobody can run them here, so a rule for them needs no check. */
+/**
+ * Commands and categories that Redis has and Quorate lacks, besides those of `whyLeftOut`. A rule may name them, to no effect.
+ */
 const absent: ReadonlySet<string> = new Set([
   ...'array bloom cms cuckoo json search tdigest timeseries topk'.split(' ').map((name) => `@${name}`),
   ...subcommandNames('acl', 'load save'),
@@ -27,7 +31,7 @@ export function isRootOnly(name: string): boolean {
   return rootOnly.has(name)
 }
 
-/** Why a rule such as `+get`, `-@write` or `+select|0` is refused. It is in lower case. */
+/** Returns why a lower-case rule such as `+get`, `-@write` or `+select|0` is refused, or undefined if it is valid. */
 export function problemOfCommandRule(rule: string): string | undefined {
   const [isAllowing, name] = [rule.startsWith('+'), rule.slice(1)]
   if (isAllowing && isRootOnly(name)) return 'Only the role root may run this command: see quorate user grant'
@@ -42,7 +46,7 @@ function isKnown(name: string, isAllowing: boolean): boolean {
   const facts = commandFacts.get(command)
   if (facts === undefined || argument === '' || rest.length > 0) return false
   if (argument === undefined) return true
-  // As in Redis, a first argument that is no subcommand can only be allowed.
+  // As in Redis, a rule such as `select|0`, whose second part is no subcommand, can only allow, not deny.
   return facts.subcommands === undefined
     ? isAllowing
     : subcommandsOf(command, facts.subcommands).has(argument)

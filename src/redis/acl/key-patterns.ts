@@ -1,4 +1,4 @@
-// The patterns of ACL rules, and the intervals of the cluster's permissions. Each character of a string is a byte.
+// Converts between the patterns of ACL rules and the key intervals of the cluster's permissions. Each character is a byte.
 import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
 import type { KeyInterval } from '../../cluster/auth/index.ts'
 
@@ -11,7 +11,10 @@ export function prefixInterval(prefix: string): KeyInterval {
   return { key, rangeEnd }
 }
 
-/** Undefined unless the pattern is a name, or a prefix with a final `*`. A backslash escapes the next character. */
+/**
+ * Returns the interval of the keys that a pattern matches. Undefined unless the pattern is a plain name, or a prefix with a final
+ * `*`. A backslash escapes the next character.
+ */
 export function intervalOf(pattern: string): KeyInterval | undefined {
   const [, escaped, star] = /^((?:[^*?[\\]|\\.)*)(\*?)$/s.exec(pattern) ?? []
   if (escaped === undefined || pattern === '') return undefined
@@ -21,7 +24,9 @@ export function intervalOf(pattern: string): KeyInterval | undefined {
     : { key: bytesFromLatin1(literal), rangeEnd: new Uint8Array(0) }
 }
 
-/** No pattern describes a range that is not a prefix. It shows as `FIRST..END`. */
+/**
+ * Returns the pattern for an interval. An interval that is neither one key nor a prefix has none, and is shown as `FIRST..END`.
+ */
 export function patternOf({ key, rangeEnd }: KeyInterval): string {
   const [first, end] = [latin1FromBytes(key), latin1FromBytes(rangeEnd)]
   const literal = first.replace(/[*?[\]\\]/g, '\\$&')
@@ -30,7 +35,7 @@ export function patternOf({ key, rangeEnd }: KeyInterval): string {
   return end === latin1FromBytes(prefixInterval(first).rangeEnd) ? `${literal}*` : `${first}..${end}`
 }
 
-/** Everything before the first special character. */
+/** Returns the part of a pattern before its first special character. */
 export function literalPrefixOf(pattern: string): string {
   return /^[^*?[\\]*/.exec(pattern)?.[0] ?? ''
 }

@@ -18,10 +18,10 @@ import type { SelectorRule } from './rules.ts'
 import { plainRules, selectorWith } from './user-rules.ts'
 
 const patternRolePrefix = 'redis-acl/'
-/** So that a plan fits into one command. */
+/** A plan migrates at most this many users, so that it fits into one command. */
 const usersPerPlanMax = 8
 
-/** Returns the next changes that turn such roles into rules. Empty: no user has patterns in a role. */
+/** Returns the next changes that turn such roles into rules. The result is empty when no user has patterns in a role. */
 export function planPatternRoles(catalog: CatalogReads): readonly CatalogChange[] {
   const plans: (readonly CatalogChange[])[] = []
   for (const { name, value } of catalog.entries(rolePrefix + patternRolePrefix)) {
@@ -47,7 +47,7 @@ function planRole(catalog: CatalogReads, role: string, roleValue: Uint8Array): r
     ...before,
     selectors: [first, ...before.selectors.slice(1), ...listenersOf(patterns, first)] as const,
   }
-  // An administrator has granted the role to the other users, or has added the other permissions, so those stay.
+  // The role stays if an administrator has granted it to other users, or has added permissions to it that are no patterns.
   const isShared = catalog
     .entries(userPrefix)
     .some((entry) => entry.name !== userPrefix + name && decodeUser(entry.value)?.roles.includes(role))
@@ -60,7 +60,7 @@ function planRole(catalog: CatalogReads, role: string, roleValue: Uint8Array): r
   ]
 }
 
-/** Whether ACL SETUSER can have stored the permission: it reads a name or a prefix. */
+/** Whether ACL SETUSER can have stored the permission: it includes reading, and covers exactly one name or one prefix. */
 function isPattern(permission: Permission): boolean {
   const again = intervalOf(patternOf(permission))
   return (
@@ -71,14 +71,17 @@ function isPattern(permission: Permission): boolean {
   )
 }
 
-/** A permission stood for a pattern of keys, and the same one of channels. In Redis, a pattern of channels allows publishing. */
+/**
+ * Returns the rules for a permission, which stood for a pattern of both keys and channels. A read-only permission gets no rule
+ * for channels here, because in Redis such a rule also allows publishing.
+ */
 function rulesOf(permission: Permission): readonly SelectorRule[] {
   const { type } = permission
   const key: SelectorRule = { kind: 'key', key: { type, pattern: patternOf(permission) } }
   return type === 'read' ? [key] : [key, channelOf(permission)]
 }
 
-/** A selector that may subscribe to the channels of permissions to read, but not publish there. None without such permissions. */
+/** Returns an extra selector that may subscribe, but not publish, to the channels of read-only permissions, if there are any. */
 function listenersOf(permissions: readonly Permission[], first: RedisSelector): readonly RedisSelector[] {
   const channels = permissions.filter(({ type }) => type === 'read').map(channelOf)
   const denials = ['-publish', '-spublish'].map((text): SelectorRule => ({ kind: 'command', text }))

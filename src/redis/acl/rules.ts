@@ -22,10 +22,10 @@ export type Rule =
 /** A rule, or the reason why it is refused. */
 type Read<Result> = Result | string
 
-/** Two entries for each deleted user must fit into one change of the catalog. */
+/** The most arguments of ACL SETUSER and DELUSER. Two entries for each deleted user must fit into one change of the catalog. */
 const argumentCountMax = 400
 export const argumentSizeMax = 1_024
-/** Each password of a request takes up to a second to hash. */
+/** The most passwords in one request. Each takes up to a second to hash. */
 export const passwordCountMax = 16
 
 const userWords = ['on', 'off', 'nopass', 'resetpass', 'clearselectors'] as const
@@ -35,7 +35,7 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map([
   ['allcommands', ['+@all']],
   ['nocommands', ['-@all']],
   ['reset', ['off', 'resetpass', 'resetkeys', 'resetchannels', '-@all', 'clearselectors']],
-  // These two always hold. The second is in each line that Valkey 9 saves.
+  // These two rules always hold, so they change nothing. `alldbs` is in each line that Valkey 9 saves.
   ['sanitize-payload', []],
   ['alldbs', []],
   ['', []],
@@ -79,13 +79,13 @@ export function keyRuleText({ type, pattern }: RedisKeyRule): string {
   return keyPrefixes[type] + pattern
 }
 
-/** It shows no password, not even one that has strayed into a selector. */
+/** Returns the error for a rule. It shows no password, not even one that was put into a selector by mistake. */
 export function refusalOfRule(text: string, reason: string): Refusal {
   const shown = text.replace(/((?:^\(?| )[<>#!]).*/s, '$1...')
   return { error: `ERR Error in ACL SETUSER modifier '${shown}': ${reason}` }
 }
 
-/** A selector may be spread over several arguments. */
+/** Joins the arguments of a selector in parentheses, which may be spread over several, into one string. */
 function withWholeSelectors(args: readonly string[]): readonly string[] {
   const texts: string[] = []
   for (const arg of args) {

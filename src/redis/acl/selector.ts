@@ -3,22 +3,22 @@ import { Glob } from '../commands/index.ts'
 import { literalPrefixOf } from './key-patterns.ts'
 import { argumentSizeMax } from './rules.ts'
 
-/** `ordinary`: only `+@all` allows the command, so what needs the role root still does. */
+/** How a selector allows a command. `ordinary`: only through `+@all`, so a command that needs the role root still needs it. */
 type Grant = 'none' | 'ordinary' | 'full'
 
 /** What a request does with a key or channel. */
 export interface NameUse {
   readonly of: 'keys' | 'channels'
   readonly name: string
-  /** It concerns every name that matches. */
+  /** Whether `name` is a pattern, so that the request concerns every name that matches. */
   readonly isPattern: boolean
-  /** `any`: it only asks for the type, size or presence. Rules for channels make no difference. */
+  /** The access that is needed. `any`: the request reads only the type, size or presence. Rules for channels allow every type. */
   readonly type: RedisKeyRule['type'] | 'any'
 }
 
 interface NameRule extends RedisKeyRule {
   readonly glob: Glob
-  /** It matches all names with this prefix. */
+  /** Set if the pattern is a literal prefix followed by `*`: that prefix. */
   readonly prefix: string | undefined
 }
 
@@ -28,7 +28,7 @@ export class Selector {
   readonly #categoriesOf: (name: string) => readonly string[]
   /** The position of each command rule, by its subject. */
   readonly #positions: ReadonlyMap<string, number>
-  /** The position of the rule that decides, for the commands that were asked for. -1 for none. */
+  /** A cache: for each command that was checked, the position of the last rule that applies to it, or -1. */
   readonly #deciding = new Map<string, number>()
   readonly #names: Readonly<Record<NameUse['of'], readonly NameRule[]>>
 
@@ -45,7 +45,9 @@ export class Selector {
     }
   }
 
-  /** `name` is that of an existing command or subcommand, such as `get` or `client|list`. */
+  /**
+   * Returns how the rules allow a command. `name` is that of an existing command or subcommand, such as `get` or `client|list`.
+   */
   grantOf(name: string, firstArgument = ''): Grant {
     const at = this.#deciding.get(name) ?? this.#decide(name)
     const rule = this.#commands[at]
@@ -55,7 +57,9 @@ export class Selector {
     return later > at && this.#commands[later]?.startsWith('+') ? 'full' : 'none'
   }
 
-  /** As in Redis, a single pattern must allow all of it. */
+  /**
+   * Whether the selector allows this use of a name. As in Redis, a single rule must allow all of it, such as reading and writing.
+   */
   allows({ of, name, isPattern, type }: NameUse): boolean {
     for (const rule of this.#names[of]) {
       const hasType = type === 'any' || type === rule.type || rule.type === 'readwrite'
@@ -81,7 +85,7 @@ function compile(rule: RedisKeyRule): readonly NameRule[] {
     : [{ ...rule, glob, prefix: rule.pattern === `${prefix}*` ? prefix : undefined }]
 }
 
-/** Whether the rule surely matches each name that the pattern does. An empty one stands for a missing option, and so for all. */
+/** Whether the rule surely matches each name that the pattern does. An empty pattern means a missing option, and so all names. */
 function includes(rule: NameRule, pattern: string): boolean {
   return (
     (pattern !== '' && rule.pattern === pattern) ||

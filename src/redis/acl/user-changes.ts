@@ -7,12 +7,12 @@ import type { Rule } from './rules.ts'
 import { excessOf, type HashedPassword, hasPassword, userAfter } from './user-rules.ts'
 
 export interface UserPlan {
-  /** They must happen together. A refusal has none. */
+  /** The changes, which must be committed together. Empty if the request is refused or changes nothing. */
   readonly changes: readonly CatalogChange[]
   readonly reply: Reply
 }
 
-/** `passwords` has each password that a rule names. */
+/** Plans ACL SETUSER. `passwords` has the hashes of each password that a rule names. */
 export function planSetUser(
   catalog: CatalogReads,
   name: string,
@@ -35,7 +35,8 @@ export function planSetUser(
   if (isRoot && (!isUnrestricted(redis) || (hasPassword(user?.credentials) && !hasPassword(credentials))))
     return refuse("The 'root' user is always on, has one password, and may run all commands")
 
-  // Patterns add nothing for root. A user without rules stays one that an import into etcd's model can copy.
+  // Root stores no rules, because it may use all keys anyway. A user without rules gets none unless it needs them, so that an
+  // import into etcd's model can still copy it.
   const [{ keys, channels }] = redis.selectors
   const isPlain = user?.redis === undefined && isUnrestricted(redis) && keys.length + channels.length === 0
   const value = encodeUser({ roles, credentials, ...(!isRoot && !isPlain && { redis }) }, stored)

@@ -11,12 +11,12 @@ import { passwordCountMax, type Refusal, type Rule, refusalOfRule, type Selector
 
 export interface HashedPassword {
   readonly hash: string
-  /** The user's present ones, if it has this password already. */
+  /** The credentials for this password: the user's current ones, if it has this password already. */
   readonly credentials: Credentials
 }
 
 export interface RuledUser extends RedisRules {
-  /** Those of the first password, which also works in etcd and Kafka. */
+  /** The credentials of the user's first password, which also works in etcd and Kafka. */
   readonly credentials: Credentials | undefined
 }
 
@@ -28,15 +28,15 @@ export const plainRules: RedisRules = {
   hashes: [],
   selectors: [{ ...noCommands, commands: ['+@all'] }],
 }
-/** No password matches them. A user without any credentials could never get a password through etcd or Kafka. */
+/** Credentials that no password matches. A user without any credentials could never get a password through etcd or Kafka. */
 const noPassword: Credentials = {}
 const selectorCountMax = 32
-/** Each key of a request is compared with each pattern. */
+/** The most rules of a user. The limit bounds the cost of a check: each key of a request is compared with each pattern. */
 const ruleCountMax = 500
 const rulesBytesMax = 64 * 1024
 const unknownPassword = 'The password you are trying to remove from the user does not exist'
 
-/** `before` is undefined for a new user. `passwords` has each password that a rule names. */
+/** Returns the user after the rules. `before` is undefined for a new user. `passwords` has each password that a rule names. */
 export function userAfter(
   before: UserEntry | undefined,
   rules: readonly Rule[],
@@ -79,7 +79,7 @@ export function hasPassword(credentials: Credentials | undefined): boolean {
   return !isSamePassword(credentials ?? noPassword, noPassword)
 }
 
-/** The error for rules that are too many to store. */
+/** Returns an error if the user has too many rules to store. */
 export function excessOf({ hashes, selectors }: RedisRules): Refusal | undefined {
   const rules = selectors.flatMap(({ commands, keys, channels }) => [...commands, ...keys, ...channels])
   if (hashes.length > passwordCountMax)
