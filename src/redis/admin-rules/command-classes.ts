@@ -1,13 +1,13 @@
 // How Redis 7.4 classifies its commands, for COMMAND and ACL CAT. Names are in lower case, such as `get` and `client|list`.
 import { commandFacts, type Facts, type Group, subcommandsOf } from '../commands/index.ts'
 
-/** In the order of ACL CAT. */
+/** The ACL categories, in the order of ACL CAT. */
 export const categories: readonly string[] = words(
   `keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous
   connection transaction scripting`,
 )
 
-/** The part of a record that classifies a command or subcommand. */
+/** The part of a command's `Facts` that classifies the command or a subcommand. */
 interface Classes {
   readonly group: Group
   readonly flags?: readonly string[]
@@ -22,19 +22,19 @@ const byName: ReadonlyMap<string, Classes> = new Map(
   ]),
 )
 
-/** The groups that COMMAND DOCS does not name like their category. */
+/** The groups whose name in COMMAND DOCS differs from their ACL category. */
 const groupNames: Partial<Record<Group, string>> = {
   keyspace: 'generic',
   sortedset: 'sorted-set',
   transaction: 'transactions',
 }
 
-/** It is in the category `admin`. */
+/** Whether the command is in the category `admin`. */
 export function isAdministrative(name: string): boolean {
   return hasFlag(name, 'admin')
 }
 
-/** The flags of COMMAND INFO that a record states. The server derives the others. */
+/** Returns the flags of COMMAND INFO that the command's `Facts` state. The server derives the others. */
 export function flagsOf(name: string): readonly string[] {
   return namesOfTrue({
     admin: isAdministrative(name),
@@ -44,7 +44,7 @@ export function flagsOf(name: string): readonly string[] {
   })
 }
 
-/** `flags` are all those of COMMAND INFO. */
+/** Returns the ACL categories of a command. `flags` are all its flags in COMMAND INFO. */
 export function categoriesOf(name: string, flags: readonly string[]): readonly string[] {
   const own = namesOfTrue({
     [subjectOf(name)]: true,

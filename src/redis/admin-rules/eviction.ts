@@ -10,7 +10,7 @@ export interface Candidate {
   readonly idleMs: number
   /** The logarithmic counter of LFU, from 0 to 255. */
   readonly frequency: number
-  /** Infinity: it has no TTL. */
+  /** The key's expiry in Unix milliseconds, or Infinity if it has no TTL. */
   readonly expiresAt: number
 }
 
@@ -18,7 +18,7 @@ type Traits = Omit<Candidate, 'database' | 'key'>
 
 export type Among = 'all' | 'expiring'
 
-/** It is asked before the name of the key is copied, which costs more than the rest of a sample. */
+/** Filters sampled keys before their names are copied, because that copy costs more than the rest of a sample. */
 export type IsWanted = (traits: Traits) => boolean
 
 /** The databases that share a limit. None of these calls counts as a use of a key. */
@@ -26,7 +26,7 @@ export interface EvictableData {
   usedBytes(): number
   /** Whether there is a key that may be evicted. */
   has(among: Among): boolean
-  /** About `count` random keys, or none if there are none. It may leave out those that are not wanted. */
+  /** Returns about `count` random keys, or none if there are none. It may leave out the keys that `isWanted` rejects. */
   sample(among: Among, count: number, isWanted?: IsWanted): Steps<readonly Candidate[]>
   describe(database: number, key: string): Candidate | undefined
   evict(database: number, key: string): Steps<void>
@@ -37,32 +37,35 @@ interface Scored {
   readonly score: number
 }
 
-/** The best candidates of earlier samples. Half of them can go before the next sample, and Redis keeps 16. */
+/** How many of the best candidates are kept from earlier samples. Redis keeps 16, and a batch can use up as many again. */
 const poolSize = 32
-/** After a limit was lowered, a write evicts so many keys and leaves the rest to later ones. */
+/**
+ * Far above the limit, as after it was lowered,
+ * one call of `evict` may stop after this many keys and leave the rest to later ones.
+ */
 const catchUpCountMax = 256
-/** Keys are sampled for so many evictions at once, because the CPU can then wait for their memory together. */
+/** One sample serves up to this many evictions, because the cache misses of its keys can then overlap. */
 const batchCountMax = 16
-/** An eviction frees this share of the limit beyond what it must, up to so many bytes. Most writes then find room. */
+/** An eviction frees this share of the limit more than it must, up to `spareBytesMax`, so that most writes find room. */
 const [spareShare, spareBytesMax] = [1 / 8_192, 4_096]
-/** 35 years. Idle times order the keys of equal frequency. */
+/** The cap on the idle time in an LFU score: 35 years. Idle times only order the keys of equal frequency. */
 const idleMsMax = 2 ** 40
 
 /** Chooses keys by sampling, as Redis does, and evicts them. */
 export class Evictor {
-  /** The best one is last. A key can be in it twice. */
+  /** The candidates by rising score, so the best is last. A key can be in the pool twice. */
   #pool: Scored[] = []
   #policy: EvictionPolicy | undefined
-  /** The evictions that the last sample still serves. */
+  /** How many more evictions the last sample serves. */
   #sampledCount = 0
-  /** What the last eviction has freed. */
+  /** The bytes that the last evicted key has freed, to estimate how many keys must go. */
   #keyBytes = Number.POSITIVE_INFINITY
   /** The size of the data after the last eviction. */
   #reachedBytes = Number.POSITIVE_INFINITY;
 
   /**
    * Evicts keys until the data fits, and returns their number. Far above the limit it stops earlier, but not before it has freed
-   * what the writes since the last call have added. It also stops when the limit and the settings no longer hold.
+   * what the writes since the last call have added. It also stops when `isOutdated` says that the settings have changed.
    */
   *evict(
     data: EvictableData,
@@ -108,7 +111,7 @@ export class Evictor {
       let sampled: readonly Candidate[] = []
       if (--this.#sampledCount <= 0 || this.#pool.length === 0) {
         this.#pool = this.#pool.slice(-poolSize)
-        // A key that is worse than all in the pool would hardly get its turn.
+        // A key that scores below the whole pool would hardly ever be evicted, so the sample may leave it out.
         const scoreMin = this.#pool[0]?.score ?? Number.NEGATIVE_INFINITY
         sampled = yield* data.sample(among, samples * batchCount, (traits) => scoreOf(traits) > scoreMin)
         if (sampled.length === 0 && this.#pool.length === 0) return undefined
@@ -125,7 +128,7 @@ export class Evictor {
     }
   }
 
-  /** Of equal candidates, the earlier one goes first. */
+  /** Inserts a candidate into the pool by its score. Of equal candidates, the earlier one is evicted first. */
   #add(added: Scored): void {
     const pool = this.#pool
     let at = pool.length
@@ -148,13 +151,13 @@ export function samplesByPart(keyCounts: readonly number[], count: number, rando
   return counts
 }
 
-/** The keys that a policy may evict. Undefined: none. */
+/** Returns which keys a policy may evict, or undefined if it evicts none. */
 export function amongOf(policy: EvictionPolicy): Among | undefined {
   if (policy === 'noeviction') return undefined
   return policy.startsWith('volatile') ? 'expiring' : 'all'
 }
 
-/** The key with the highest score goes first. The random policies have no scores. */
+/** The score function of each policy. The key with the highest score is evicted first. The random policies have none. */
 const scorers: Partial<Record<EvictionPolicy, (traits: Traits) => number>> = {
   'allkeys-lru': idleScoreOf,
   'volatile-lru': idleScoreOf,
@@ -171,7 +174,7 @@ function frequencyScoreOf({ idleMs, frequency }: Traits): number {
   return Math.min(idleMs, idleMsMax - 1) - frequency * idleMsMax
 }
 
-/** A shortage at its level comes and goes with the garbage. It is over when it has stayed away this long. */
+/** A shortage near its threshold comes and goes with garbage collection. It counts as over only after this long without one. */
 const calmMs = 2_000
 
 /**
@@ -179,7 +182,7 @@ const calmMs = 2_000
  * requests, because the shortage itself lasts until the next garbage collection, whatever was evicted.
  */
 export class ShortageLimit {
-  /** Infinity: there has been no shortage of late. */
+  /** The limit for the data. Infinity if there has been no recent shortage. */
   bytes: number = Number.POSITIVE_INFINITY
   #untilMs = Number.NEGATIVE_INFINITY
   #followed: EvictionRequest | undefined

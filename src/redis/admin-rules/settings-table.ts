@@ -18,13 +18,13 @@ type Parser = (text: string) => string | { readonly problem: string }
 
 export interface Setting {
   readonly initial: string
-  /** Undefined: it describes a guarantee or a fixed limit, and cannot change. */
+  /** Undefined for a setting that cannot change, because it describes a guarantee or a fixed limit. */
   readonly parse?: Parser
 }
 
 const int32Max = 2 ** 31 - 1
 const percentileCountMax = 32
-/** Each entry of the slow log can take 5 KB. */
+/** The most entries that the slow log and the ACL log can be set to. Each entry of the slow log can take 5 KB. */
 const logSizeMax = 10_000
 const unitBytes: Readonly<Record<string, number>> = {
   b: 1,
@@ -58,7 +58,7 @@ const effective: Readonly<Record<string, Setting>> = {
   'latency-tracking-info-percentiles': { initial: '50 99 99.9', parse: parsePercentiles },
 }
 
-/** They tune how Redis stores and frees values. Quorate remembers them for the programs that set them. */
+/** Settings without an effect: they tune how Redis stores and frees values. Quorate remembers them for programs that set them. */
 const remembered: Readonly<Record<string, Setting>> = {
   'hash-max-listpack-entries': integer(512),
   'hash-max-listpack-value': bytes(64),
@@ -108,7 +108,7 @@ export const settingsTable: ReadonlyMap<string, Setting> = new Map([
   ...Object.entries(fixed).map(([name, initial]): [string, Setting] => [name, { initial }]),
 ])
 
-/** Older names, with the current ones. */
+/** Maps the older names of settings to the current ones. */
 export const aliases: ReadonlyMap<string, string> = new Map([
   ['hash-max-ziplist-entries', 'hash-max-listpack-entries'],
   ['hash-max-ziplist-value', 'hash-max-listpack-value'],

@@ -13,35 +13,35 @@ export interface StoredSettings {
 
 /** The settings that have an effect. */
 export interface CurrentSettings {
-  /** The connections of one node. */
+  /** The most connections of one node. */
   readonly clientCountMax: number
-  /** In bytes. 0: no limit. */
+  /** The limit for the data in bytes, or 0 for no limit. */
   readonly maxmemory: number
   readonly policy: EvictionPolicy
   readonly samples: number
   readonly lfu: { readonly isOn: boolean; readonly logFactor: number; readonly decayMinutes: number }
   /** The classes of keyspace notifications, such as `AKE`. */
   readonly keyspaceEvents: string
-  /** 0: no limit. */
+  /** The most keys in the tracking table, or 0 for no limit. */
   readonly trackingKeysMax: number
-  /** Infinity: the slow log is off. */
+  /** A command that takes this long enters the slow log. Infinity if the slow log is off. */
   readonly slowMs: number
   readonly slowLogSizeMax: number
   /** A script that takes so long can be killed. */
   readonly busyMs: number
   readonly aclLogSizeMax: number
-  /** Infinity: the latency monitor is off. */
+  /** The threshold of the latency monitor. Infinity if the monitor is off. */
   readonly spikeMs: number
   readonly tracksLatency: boolean
   readonly percentiles: readonly number[]
 }
 
-/** The error shows so much of an unknown name. */
+/** An error message shows at most this many bytes of a setting's name. */
 const shownSizeMax = 128
 
-/** They say whether keys are evicted. */
+/** The settings that decide whether keys are evicted. */
 const limits: readonly string[] = ['maxmemory', 'maxmemory-policy']
-/** The leader of a group deletes keys by them, or tells subscribers of changes. */
+/** The settings by which the leader of a group deletes keys, or tells subscribers of changes. */
 const deciding: readonly string[] = [
   ...limits,
   'maxmemory-samples',
@@ -52,9 +52,9 @@ const deciding: readonly string[] = [
 
 export const settingNames: readonly string[] = [...settingsTable.keys(), ...aliases.keys()]
 
-/** The settings on one node. A value of CONFIG SET goes before that of a flag, and that before the default of Redis. */
+/** The settings on one node. A value from CONFIG SET overrides a flag, and a flag overrides the default of Redis. */
 export class Settings {
-  /** A new object after each change. */
+  /** The parsed settings. Each change replaces the object, so comparing identities detects a change. */
   current: CurrentSettings
   stored: StoredSettings = { revision: 0, values: {} }
   readonly #flags: SettingTexts
@@ -77,7 +77,7 @@ export class Settings {
     return given ?? setting.initial
   }
 
-  /** Takes the settings of the cluster, unless it has later ones. They arrive on several ways, in any order. */
+  /** Takes the settings of the cluster, unless this node has later ones. They arrive by several routes, in any order. */
   adopt(stored: StoredSettings): void {
     if (stored.revision <= this.stored.revision) return
     this.stored = stored
@@ -153,7 +153,7 @@ export function decidesAboutData(changes: SettingTexts): boolean {
   return deciding.some((name) => name in changes)
 }
 
-/** Whether `stored` is `other`, or follows it. Two with one revision differ only if the catalog has lost a change. */
+/** Whether `stored` equals `other` or is later. Two with the same revision differ only if the catalog has lost a change. */
 export function includesSettings(stored: StoredSettings, other: StoredSettings): boolean {
   if (stored.revision !== other.revision) return stored.revision > other.revision
   return Object.keys({ ...stored.values, ...other.values }).every(
@@ -165,7 +165,7 @@ export function encodeSettings(stored: StoredSettings): Uint8Array {
   return utf8Encode(JSON.stringify(stored))
 }
 
-/** What is missing or unreadable counts as unchanged. */
+/** Decodes stored settings. Missing or unreadable bytes give the initial state, in which nothing is changed. */
 export function decodeSettings(bytes: Uint8Array | undefined): StoredSettings {
   try {
     const { revision, values } = JSON.parse((bytes && utf8Decode(bytes)) ?? '{}')

@@ -7,7 +7,7 @@ interface Limits {
   readonly argumentSizeMax: number
 }
 
-/** Those of Redis. */
+/** The same limits as in Redis. */
 const inSlowLog: Limits = { argumentCountMax: 32, argumentSizeMax: 128 }
 const inMonitor: Limits = { argumentCountMax: 128, argumentSizeMax: 2_048 }
 const redacted = '(redacted)'
@@ -21,12 +21,12 @@ const escapes: Readonly<Record<string, string>> = {
   '\b': '\\b',
 }
 
-/** The strings are copies, because a slice would keep the whole input of its connection in memory. */
+/** Returns the arguments for the slow log. They are copies, because a slice would keep its connection's whole input in memory. */
 export function slowLogArguments(args: readonly string[]): readonly string[] {
   return shown(args, inSlowLog).map((arg) => latin1FromBytes(bytesFromLatin1(arg)))
 }
 
-/** `origin` is the address of the client, or `lua`. */
+/** Returns a line of MONITOR. `origin` is the address of the client, or `lua`. */
 export function monitorLine(
   nowMs: number,
   database: number,

@@ -1,31 +1,31 @@
 /** The buckets of a histogram grow by 9 %, from one microsecond to over an hour. */
 const bucketsPerDoubling = 8
 const bucketCount = 32 * bucketsPerDoubling
-/** Scripts can invent error codes. Redis has the same limit. */
+/** The most error codes that are counted, because scripts can invent codes. Redis has the same limit. */
 const errorCodeCountMax = 128
 const errorCodeSizeMax = 32
 
 /** The figures of one command or subcommand, for INFO and LATENCY HISTOGRAM. */
 export class CommandStatistics {
   calls = 0
-  /** Refused before they ran. They are no `calls`. */
+  /** The requests that were refused before they ran. They do not count as `calls`. */
   rejected = 0
   failed = 0
   totalMs = 0
-  /** The calls in the histogram. */
+  /** The number of calls in the histogram. */
   trackedCount = 0
   readonly #buckets = new Float64Array(bucketCount)
   #lastMs = 0
   #lastBucket = 0
 
-  /** The call that is added next has taken so long. */
+  /** Sets the duration that the following calls of `add` record. */
   timed(durationMs: number): void {
     const bucket = Math.ceil(Math.log2(Math.max(1, durationMs * 1_000)) * bucketsPerDoubling)
     this.#lastMs = durationMs
     this.#lastBucket = Math.min(bucket, bucketCount - 1) | 0
   }
 
-  /** Counts a call. One that was not timed counts as long as the last one that was. */
+  /** Counts a call with the duration that was last given to `timed`, so an untimed call counts like the last timed one. */
   add(tracksLatency: boolean): void {
     this.calls++
     this.totalMs += this.#lastMs
@@ -34,7 +34,7 @@ export class CommandStatistics {
     this.#buckets[this.#lastBucket] = (this.#buckets[this.#lastBucket] as number) + 1
   }
 
-  /** For `addNumbers` on another node. */
+  /** Returns the figures in the form that `addNumbers` takes on another node. */
   toNumbers(): readonly number[] {
     return [this.calls, this.rejected, this.failed, this.totalMs, ...this.#buckets]
   }
@@ -80,13 +80,13 @@ export function countError(counts: Map<string, number>, error: string): void {
   if (counts.has(code) || counts.size < errorCodeCountMax) counts.set(code, (counts.get(code) ?? 0) + 1)
 }
 
-/** One second in which an event took long. */
+/** The longest duration of an event within one second, for the latency monitor. */
 interface Spike {
   readonly second: number
   durationMs: number
 }
 
-/** As in Redis. */
+/** The most spikes in the history of an event, as in Redis. */
 const spikeCountMax = 160
 
 /** The history of one event of the latency monitor. */
@@ -106,7 +106,7 @@ export class Spikes {
 /** The latest entries of a log, the newest first. */
 export class RecentEntries<Entry> {
   readonly entries: Entry[] = []
-  /** All that were ever added. */
+  /** The number of entries that were ever added. */
   addedCount = 0
 
   add(entry: Entry, countMax: number): void {
