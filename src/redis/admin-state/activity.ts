@@ -10,7 +10,7 @@ import {
 
 interface SlowCommand {
   readonly id: number
-  /** Unix milliseconds. */
+  /** When the command ended, in Unix milliseconds. */
   readonly endedMs: number
   readonly durationMs: number
   readonly args: readonly string[]
@@ -18,7 +18,7 @@ interface SlowCommand {
   readonly clientName: string
 }
 
-/** An entry of ACL LOG. Equal ones of the same minute are counted. */
+/** An entry of ACL LOG. An equal denial within a minute raises `count` instead of adding an entry. */
 interface Denial {
   readonly id: number
   readonly count: number
@@ -34,24 +34,24 @@ interface Denial {
 
 export type NewDenial = Omit<Denial, 'id' | 'count' | 'firstMs' | 'lastMs'>
 
-/** The slow log copies so much of a name. A slice would keep all of it in memory. */
+/** The slow log copies at most this many bytes of a client's name. A slice would keep the whole name in memory. */
 const clientNameSizeMax = 1_024
 const denialGroupMs = 60_000
 const comparedDenialCount = 10
 
 /** What the commands on this node have done: the records behind INFO, SLOWLOG, LATENCY and ACL LOG. */
 export class Activity {
-  /** By the name of the command or subcommand, in lower case. */
+  /** The statistics of each command or subcommand, by its name in lower case. */
   readonly commands: Map<string, CommandStatistics> = new Map()
-  /** By error code. */
+  /** The number of error replies with each error code. */
   readonly errors: Map<string, number> = new Map()
   readonly slowLog: RecentEntries<SlowCommand> = new RecentEntries()
   readonly denials: RecentEntries<Denial> = new RecentEntries()
-  /** By event. */
+  /** The history of each event of the latency monitor. */
   readonly spikes: Map<string, Spikes> = new Map()
   readonly #time: Time
   readonly #settings: Settings
-  /** Each call of a command asks twice, and most repeat the command before. */
+  /** Caches the last lookup of `statisticsOf`. Each command looks up twice, and most commands are the same as the one before. */
   #lastName = ''
   #last = new CommandStatistics()
   #denialCount = 0
@@ -61,7 +61,7 @@ export class Activity {
     this.#settings = settings
   }
 
-  /** `name` must be that of a known command. */
+  /** Returns the statistics of a command. `name` must be that of a known command, so that the map stays bounded. */
   statisticsOf(name: string): CommandStatistics {
     if (name !== this.#lastName) {
       this.#last = this.commands.get(name) ?? this.#begin(name)

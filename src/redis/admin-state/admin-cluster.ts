@@ -23,16 +23,16 @@ export type Responder = (request: Strings) => Strings | Promise<Strings>
 export interface AdminCluster {
   /** Keeps `settings` up to date, and has `respond` handle the requests of other nodes. Call it once. */
   join(settings: Settings, respond: Responder): void
-  /** As far as this node knows, a change has not reached all groups. */
+  /** Whether, as far as this node knows, a change of the settings has not reached all groups yet. */
   isChanging(): boolean
   /**
    * Resolves when the change is durable, in force on all nodes that respond, and in the logs of all groups if it decides about
    * data. Errors: those of `Catalog.update` and `UnfinishedChanges.finish`.
    */
   changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void>
-  /** The responses of the other nodes. Those that are down or slow are left out. */
+  /** Sends a request to all other nodes, and returns their responses. Nodes that are down or slow are left out. */
   askOthers(request: Strings): Promise<readonly Strings[]>
-  /** No other node has this number, which is below 2^20. */
+  /** Returns a number below 2^20 that no other node has. */
   nodeNumber(): number
 }
 
@@ -45,13 +45,15 @@ interface AdminClusterOptions {
   readonly unfinished: Pick<UnfinishedChanges, 'finish'>
   readonly nodes: Pick<NodeTable, 'list'>
   readonly rpc: NodeRpc
-  /** The servers of the sharded database reach only each other. Default: `redisAdmin`. */
+  /**
+   * The kind of RPC. Default: `redisAdmin`. The servers of the sharded database have their own, so they reach only each other.
+   */
   readonly kind?: RpcKind
 }
 
-/** The entry in the catalog. */
+/** The name of the catalog entry with the settings. */
 export const settingsName = 'redis/settings'
-/** The entry that says that the groups must still learn it. */
+/** The name of the catalog entry that exists while a change of the settings has not reached all groups. */
 export const unfinishedSettingsName: string = `${unfinishedPrefix}${settingsName}`
 
 const changeTimeoutMs = 5_000
@@ -152,7 +154,7 @@ export class CatalogCluster implements AdminCluster {
     const stored = await catalog.update(changeTimeoutMs, plan, guard)
     this.#settings?.adopt(stored)
     await Promise.all([
-      // Only for CONFIG GET and the settings of a node itself: the other nodes get the entry later.
+      // The other nodes get the catalog entry only later. This message updates their CONFIG GET and their local settings at once.
       this.askOthers(['settings', JSON.stringify(stored)]),
       isLogged && unfinished.finish(unfinishedSettingsName, endMs - time.monotonicMs()),
     ])
@@ -179,7 +181,10 @@ export class CatalogCluster implements AdminCluster {
   }
 }
 
-/** A number derives from the id. Of nodes with the same result, those with higher ids count on. Only a single node has 0. */
+/**
+ * Returns each node's number: its id modulo 2^20. In a collision, the node with the higher id takes the next free number. The
+ * number 0 is used only by a cluster of one node.
+ */
 export function nodeNumbers(ids: readonly NodeId[]): ReadonlyMap<NodeId, number> {
   const numbers = new Map<NodeId, number>()
   const taken = new Set([0])
@@ -201,7 +206,7 @@ function decode(bytes: Uint8Array): Strings {
     const json: unknown = JSON.parse(utf8Decode(bytes) ?? '')
     if (Array.isArray(json) && json.every((item) => typeof item === 'string')) return json
   } catch {
-    // The error below says it.
+    // The error is thrown below.
   }
   throw new QuorateError('format-unsupported', 'an administrative message that is no list of strings')
 }

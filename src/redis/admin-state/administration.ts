@@ -15,13 +15,13 @@ import { Pause } from './pause.ts'
 
 export interface AdministrationOptions {
   readonly time: Time
-  /** Default: there is no limit on the data. */
+  /** The node's memory budget. Without one, the data has no limit but `maxmemory`. */
   readonly budget?: NodeBudget
-  /** For ACL GENPASS and the id of the run. */
+  /** The source of randomness for ACL GENPASS and `runId`. */
   readonly entropy?: Entropy
-  /** The values of flags. */
+  /** The settings that were given as flags. */
   readonly settings?: SettingTexts
-  /** Default: there is no other node, and settings are not stored. */
+  /** The way to the other nodes. Without it, there is no other node, and settings are not stored. */
   readonly adminCluster?: AdminCluster
   /** For INFO: this node's replica of the consistent databases, and its process. */
   readonly groupStatus?: () =>
@@ -59,10 +59,10 @@ interface TrafficSample extends Traffic {
 
 /** Rates are averages over at least this time. */
 const sampleMs = 1_000
-/** The ids of one node. With the 20 bits of its number, they are safe integers. */
+/** How many unique ids one node has. Together with the 20 bits of the node's number, an id is a safe integer. */
 const idCount = 2 ** 33
 
-/** The one of `nodes` that has made this id with `uniqueId`. */
+/** Returns the node whose `Administration.uniqueId` has made this id, if it is among `nodes`. */
 export function makerOf(uniqueId: number, nodes: readonly NodeId[]): NodeId | undefined {
   return [...nodeNumbers(nodes)].find(([, number]) => number === Math.floor(uniqueId / idCount))?.[0]
 }
@@ -72,7 +72,7 @@ export class Administration {
   readonly options: AdministrationOptions
   readonly cluster: AdminCluster
   readonly settings: Settings
-  /** Gets each key that expiry or eviction has changed on this node. */
+  /** Called for each key that expiry or eviction has changed on this node. */
   removed: (
     mode: keyof Administration['limits'],
     database: number,
@@ -83,7 +83,7 @@ export class Administration {
   readonly activity: Activity
   readonly pause: Pause
   readonly monitors: Monitors
-  /** Each is undefined while this node has no such data. */
+  /** The memory limit of each replication mode. Undefined while this node has no data of that mode. */
   readonly limits: Record<'consistent' | 'alwaysWritable', MemoryLimit | undefined> = {
     consistent: undefined,
     alwaysWritable: undefined,
@@ -118,13 +118,13 @@ export class Administration {
     this.limits[mode] = new MemoryLimit(data, this.settings, budget, time)
   }
 
-  /** It differs after each start. */
+  /** The `run_id` of INFO: a random id that differs after each start. */
   get runId(): string | undefined {
     this.#runId ??= this.randomHex(20)
     return this.#runId
   }
 
-  /** Undefined without entropy. */
+  /** Returns random bytes in hex, or undefined if the options have no `entropy`. */
   randomHex(byteCount: number): string | undefined {
     const bytes = new Uint8Array(byteCount)
     this.options.entropy?.fill(bytes)
@@ -140,7 +140,7 @@ export class Administration {
     return this.cluster.nodeNumber() * idCount + (count % idCount)
   }
 
-  /** An estimate of the memory of all databases, and the most that a sample has found. */
+  /** Returns an estimate of the memory of all databases, and the highest estimate so far with its time. */
   memory(): { readonly usedBytes: number; readonly peakBytes: number; readonly peakMs: number } {
     const usedBytes = this.allLimits.reduce((sum, { data }) => sum + data.usedBytes(), emptyDataBytes)
     if (usedBytes > this.#peakBytes) {
@@ -150,7 +150,10 @@ export class Administration {
     return { usedBytes, peakBytes: this.#peakBytes, peakMs: this.#peakMs }
   }
 
-  /** Commands call it with a time that they have read anyway, so an idle node needs no timer. */
+  /**
+   * Samples the counters and the memory, at most once in `sampleMs`. Commands call it with a time that they have read anyway, so
+   * an idle node needs no timer.
+   */
   sample(nowMs: number): void {
     const [, latest] = this.#samples
     if (nowMs - latest.atMs < sampleMs) return
@@ -165,7 +168,7 @@ export class Administration {
     return (1_000 * (this.#traffic[counter] - earlier[counter])) / Math.max(sampleMs, nowMs - earlier.atMs)
   }
 
-  /** Since the start, or since `resetStatistics`. */
+  /** Returns a counter's growth since the start, or since the last `resetStatistics`. */
   total(counter: keyof Totals): number {
     return this.totals()[counter] - (this.#base[counter] ?? 0)
   }
@@ -181,7 +184,7 @@ export class Administration {
     this.monitors.stop()
   }
 
-  /** Since the start. */
+  /** Returns all counters since the start, regardless of `resetStatistics`. */
   totals(): Totals {
     const sum = (count: (limit: MemoryLimit) => number): number =>
       this.allLimits.reduce((total, limit) => total + count(limit), 0)

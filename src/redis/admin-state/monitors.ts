@@ -4,7 +4,7 @@ import type { AdminCluster, Strings } from './admin-cluster.ts'
 
 /** A client that has sent MONITOR. */
 export interface Monitor {
-  /** It also gets the commands that run on other nodes. */
+  /** Whether the client also gets the commands that run on other nodes. */
   readonly isClusterWide: boolean
   show(line: string): void
 }
@@ -18,13 +18,13 @@ interface Backlog {
 }
 
 const pollMs = 20
-/** A node that has not polled for so long has no monitor any more. */
+/** A node that has not polled for this long is taken to have no monitor any more, and its backlog is dropped. */
 const leaseMs = 3_000
 const backlogBytesMax = 512 * 1024
 
 /** Shows the commands that run on this node to the monitors of all nodes. Other nodes poll for them. */
 export class Monitors {
-  /** Somebody wants the lines. */
+  /** Whether any monitor, on this node or another, wants the lines. */
   isOn = false
   readonly #time: Time
   readonly #cluster: AdminCluster
@@ -38,7 +38,9 @@ export class Monitors {
     this.#cluster = cluster
   }
 
-  /** Resolves when the other nodes collect their lines. After it, `add` begins a monitor that misses nothing. */
+  /**
+   * Resolves when the other nodes have begun to collect lines for this one. A monitor that is added afterwards misses nothing.
+   */
   async prepare(): Promise<void> {
     await this.#poll()
   }
@@ -65,7 +67,7 @@ export class Monitors {
     }
   }
 
-  /** The lines since the last poll of this node. */
+  /** Answers the poll of another node: returns the lines since its last poll, and goes on collecting for it. */
   collect(node: string): Strings {
     const { lines = [], droppedCount = 0, timer } = this.#backlogs.get(node) ?? {}
     const forget = (): void => {

@@ -2,12 +2,12 @@ import type { Time, Timer } from '../../base/io/index.ts'
 
 type PauseMode = 'write' | 'all'
 
-/** A longer timer would fire at once. */
+/** The longest pause. A timer with a longer delay would fire at once. */
 const pauseMsMax = 2 ** 31 - 1
 
 /** CLIENT PAUSE on one node. */
 export class Pause {
-  /** Undefined: there is none. */
+  /** What is paused, or undefined if nothing is. */
   mode: PauseMode | undefined
   readonly #time: Time
   readonly #waiting = new Set<() => void>()
