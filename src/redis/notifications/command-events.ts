@@ -10,12 +10,14 @@ interface ObservedCommand {
   readonly record: Command
   readonly args: readonly string[]
   run(): Work
-  /** Runs a read, by default on the same database. */
+  /** Runs a read command, by default on the database of the observed command. */
   probe(args: readonly string[], database?: number): Work
   raise(event: KeyEvent): Steps<void>
 }
 
-/** Runs the command, raises its events in order, and returns its reply. It may raise some that `classes` lacks. */
+/**
+ * Runs the command, raises its events in order, and returns its reply. It may raise events of classes that are not in `classes`.
+ */
 export function* runWithEvents(command: ObservedCommand, classes: EventClasses): Steps<Reply> {
   const { record, args } = command
   const rule = record.events
@@ -50,12 +52,12 @@ function sourcesOf({ record, args }: ObservedCommand, named: readonly string[]):
   return record.flags?.includes('noKeyMiss') ? [] : named
 }
 
-/** Undefined also for a wrong number, which the command itself refuses. */
+/** Parses the number of a database. Undefined if there is none, or if it is invalid, which the command itself then refuses. */
 function databaseIn(text: string | undefined): number | undefined {
   return /^[0-9]+$/.test(text ?? '') && Number(text) < databaseCount ? Number(text) : undefined
 }
 
-/** Of those keys that exist. TYPE leaves the idle time of a key as it is. */
+/** Returns the type of each of the keys that exists. It uses TYPE, which leaves the idle time of a key as it is. */
 function* typesOf(
   { probe }: ObservedCommand,
   keys: readonly string[],

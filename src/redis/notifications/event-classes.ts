@@ -1,8 +1,8 @@
 import type { EventClass, KeyEvent } from '../commands/index.ts'
 
-/** What `A` stands for, besides `a`. That is for arrays, and `d` for modules, so they have no events here. */
+/** The classes that `A` stands for, except `a`. Quorate has no events of `a` (arrays) or `d` (modules). */
 const allClasses = 'g$lshzxetd'
-/** The letters that choose the channels with the fields of hashes. */
+/** The letters that turn on the channels whose messages name the changed fields of a hash. */
 const fieldChannels = /[STIV]/
 
 interface Message {
@@ -21,7 +21,7 @@ export function normalEventClasses(setting: string): string | undefined {
 /** The events that a value of `notify-keyspace-events` asks for. */
 export class EventClasses {
   readonly setting: string
-  /** Commands have such events. Expiry and eviction need no look at them. */
+  /** Whether a class is on whose events commands raise. False if only expiry and eviction are, so commands need no observing. */
   readonly concernCommands: boolean
   readonly needsFields: boolean
   readonly #letters: string
@@ -52,7 +52,7 @@ export class EventClasses {
     const list = fields.map(withLength).join()
     if (wants('S')) yield message('subkeyspace', key, `${name}|${list}`)
     if (wants('T')) yield message('subkeyevent', name, `${withLength(key)}|${list}`)
-    // A subscriber could not tell where such a key ends.
+    // A key with a line feed gets no such message, because a subscriber could not tell where the key ends.
     if (wants('I') && !key.includes('\n'))
       for (const field of fields) yield message('subkeyspaceitem', `${key}\n${field}`, name)
     if (wants('V')) yield message('subkeyspaceevent', `${name}|${key}`, list)

@@ -1,9 +1,9 @@
 /**
  * notifications: what clients are told about changed keys. Pure: requests and changed keys in, events and invalidations out.
  *
- * The events of a command follow from its request, its reply, and a few reads before and after it. The rule for that is
- * `events` in its record. So its `run` knows nothing of them, both keyspaces have the same ones, and they cost nothing while they
- * are switched off.
+ * The events of a command follow from its request, its reply, and a few reads before and after it. The rule is the `events` field
+ * of the command's record. So a command's `run` knows nothing of events, both keyspaces have the same ones, and they cost nothing
+ * while they are switched off.
  *
  * Invariants
  * 1. Events have the names and the order of Redis 7.4. A command that fails has none.

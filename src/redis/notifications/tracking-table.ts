@@ -2,32 +2,32 @@ import { StringMap, StringSet } from '../../base/util/index.ts'
 
 /** A client that caches keys. */
 export interface Reader {
-  /** Null stands for all keys. */
+  /** Tells the client to drop these keys from its cache. Null stands for all keys. */
   invalidate(keys: readonly string[] | null): void
 }
 
 /** The clients in broadcast mode that follow one prefix, each with the changed keys that it has not been told. */
 type Followers = Map<number, StringSet>
 
-/** The memory of a key besides its name, and of each of its readers. */
+/** The estimated memory of a key without its name, and of each reader of a key. */
 const [keyBytes, itemBytes] = [250, 20]
-/** Each change is compared with all prefixes. */
+/** The most prefixes of all clients together. The limit bounds the cost of a change, which is compared with each prefix. */
 const prefixCountMax = 1_024
-/** With more changes between two broadcasts, all clients in broadcast mode are told to drop everything. */
+/** If the keys that changed between two broadcasts take more bytes, all clients in broadcast mode are told to drop everything. */
 const changedBytesMax = 4 * 1024 * 1024
 const changedKeyBytes = 40
 
 /** Remembers which client may have cached which key. As in Redis, the keys of all databases share one table. */
 export class TrackingTable {
-  /** The pairs of key and reader. */
+  /** The number of pairs of a key and a reader. */
   itemCount = 0
   readonly #readers = new Map<number, Reader>()
-  /** Ids, so that a client that has gone needs no search: its id stays until the key changes. */
+  /** The ids of each key's readers. A client that has gone needs no search: its id simply stays until the key changes. */
   #byKey = new StringMap<Set<number>>()
   #bytes = 0
-  /** The next key to evict. A new iterator would pass all deleted entries again. */
+  /** Yields the next key to evict. The iterator is kept, because a new one would pass all deleted entries of the map again. */
   #oldest: Iterator<string, void> | undefined
-  /** The readers in broadcast mode. They may have read keys before they changed to it. */
+  /** The readers in broadcast mode. `#byKey` may still list them for keys that they read before they switched to that mode. */
   readonly #followers = new Set<number>()
   readonly #byPrefix = new Map<string, Followers>()
   #changedBytes = 0
@@ -82,7 +82,7 @@ export class TrackingTable {
     this.itemCount++
   }
 
-  /** `writer` is not told. It stays a reader, because it may cache what it has written. */
+  /** Invalidates a key for its readers, except `writer`. The writer stays a reader, because it may cache what it has written. */
   changed(key: string, writer?: number): void {
     if (this.#invalidate(key, writer) && writer !== undefined) this.remember(writer, key)
     for (const [prefix, followers] of this.#byPrefix) {
@@ -108,7 +108,7 @@ export class TrackingTable {
     }
   }
 
-  /** Any key may have changed. */
+  /** Empties the table, and tells all readers to drop everything. */
   flush(): void {
     this.#byKey = new StringMap()
     this.#oldest = undefined
@@ -127,7 +127,7 @@ export class TrackingTable {
     return true
   }
 
-  /** Returns whether `spared` was a reader of the key. */
+  /** Removes a key from the table, and tells its readers except `spared`. Returns whether `spared` was one of them. */
   #invalidate(key: string, spared: number | undefined): boolean {
     const ids = this.#byKey.get(key)
     if (ids === undefined) return false
