@@ -9,10 +9,10 @@ import { Scores } from './scores.ts'
 import { Stream } from './stream.ts'
 import { mix, sumOfScalar, TextSummer } from './sums.ts'
 
-/** The container of one type. */
+/** The items of a collection. Each type of collection has its own implementation. */
 interface Items extends Dropped {
   readonly count: number
-  /** Undefined removes the item. Returns the old value. */
+  /** Sets the value of an item, or removes the item if `value` is undefined. Returns the old value. */
   put(field: Scalar, value: Scalar | undefined): Scalar | undefined
   /** The items may change meanwhile. Every item that stays is visited. */
   walk(): Iterable<readonly [field: Scalar, value: Scalar]>
@@ -43,11 +43,11 @@ export class Collection implements Owner, Dropped {
   readonly type: FieldsName
   readonly cells: Cells
   readonly items: Items
-  /** Its term of the checksum. */
+  /** The collection's term of the checksum. */
   sum: number
-  /** Its memory, without that of `expiries`. It also depends on the order of past changes. */
+  /** The collection's memory, without that of `expiries`. It also depends on the order of past changes. */
   bytes: number
-  /** The fields of a hash that have a TTL: a sorted set with their expiries as scores. Never empty. */
+  /** The fields of a hash that have a TTL, as a sorted set with their expiries as scores. Undefined instead of empty. */
   expiries: Collection | undefined
 
   constructor(type: FieldsName, cells: Cells) {
@@ -58,27 +58,27 @@ export class Collection implements Owner, Dropped {
     this.items = layouts[type].create(this)
   }
 
-  /** Not for lists. */
+  /** Returns the value of a field. The collection must not be a list. */
   get(field: string): Scalar | undefined {
     return (this.items as Fields | Scores | Stream).get(field)
   }
 
-  /** Not for lists. It does not copy the value. */
+  /** Whether a field exists, without copying its value. The collection must not be a list. */
   has(field: string): boolean {
     return (this.items as Fields | Scores | Stream).has(field)
   }
 
-  /** Not for lists. */
+  /** Returns the names of the fields or members. The collection must not be a list. */
   fields(): Iterable<string> {
     return (this.items as Fields | Scores | Stream).fields()
   }
 
-  /** Of a hash, a set or a sorted set. */
+  /** The fields in hash order. The collection must be a hash, a set or a sorted set. */
   get byHash(): HashOrder {
     return (this.items as Fields | Scores).byHash
   }
 
-  /** Of a sorted set. */
+  /** The members by score. The collection must be a sorted set. */
   get order(): ScoreOrder {
     return (this.items as Scores).order
   }
@@ -91,7 +91,7 @@ export class Collection implements Owner, Dropped {
     return before
   }
 
-  /** Of a stream. See `Entries.removeFirst`. */
+  /** Removes entries from the front of a stream, like `Entries.removeFirst`, and updates the checksum. */
   removeFirstEntries(takes: (entry: PieceItems) => boolean): number {
     return (this.items as Stream).entries.removeFirst((entry) => {
       if (!takes(entry)) return false
@@ -103,16 +103,16 @@ export class Collection implements Owner, Dropped {
     })
   }
 
-  /** Returns the old expiry. */
+  /** Sets the expiry of a hash's field, or removes it if `expiresAt` is undefined. Returns the old expiry. */
   putExpiry(field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
     const expiries = this.expiries ?? new Collection('sortedSet', this.cells)
     const before = expiries.put(field, expiresAt)
-    // An empty sorted set has no cells.
+    // An empty sorted set has no cells, so it can be dropped without `freeSome`.
     this.expiries = expiries.items.count === 0 ? undefined : expiries
     return before
   }
 
-  /** Afterwards it is empty, so a paused `walk` ends. */
+  /** Frees a batch of cells, and returns false if none is left. The collection is then empty, so a paused `walk` ends. */
   freeSome(): boolean {
     return this.items.freeSome() || (this.expiries?.freeSome() ?? false)
   }

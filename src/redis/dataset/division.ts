@@ -4,7 +4,7 @@ import { slotCount, slotOf } from '../structures/index.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { Values } from './values.ts'
 
-/** A step visits about so many keys. An empty slot of the table counts as a quarter. */
+/** A step visits about this many keys. An empty slot of the table counts as a quarter of a key. */
 const keysPerStep = 128
 
 /**
@@ -46,7 +46,7 @@ export class Division {
     }
   }
 
-  /** Once it is done, the parent's keys may be freed, so it must not look at them. */
+  /** Moves a key if it belongs to the child. After the division, the parent's keys may be freed, so it must not look at them. */
   moveKey(key: string): void {
     if (this.isDone || slotOf(key) < this.#firstSlot) return
     const cell = this.#parent.table.find(key)
@@ -56,7 +56,7 @@ export class Division {
     this.#leftCount--
   }
 
-  /** For a slot of the table. Returns how many keys it has visited. */
+  /** Moves the child's keys in one slot of the table. Returns how many keys it has visited. */
   moveSlot(slot: number): number {
     if (this.isDone || slot < this.#position) return 0
     const keys = this.#parent.table.keysIn(slot)
@@ -64,7 +64,10 @@ export class Division {
     return keys.length
   }
 
-  /** Returns false, and moves nothing, if the parent's index has too many expired keys for one step. */
+  /**
+   * Moves the child's expired keys.
+   * Returns false, and moves nothing, if the parent's index has too many expired keys for one step.
+   */
   moveExpired(nowMs: number): boolean {
     if (this.isDone) return true
     const expired: Cell[] = []

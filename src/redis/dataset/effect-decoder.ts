@@ -14,11 +14,11 @@ import {
   valueFlag,
 } from './effects.ts'
 
-/** The parts of an effect, numbered as in its pieces. */
+/** The parts of an effect that can be long texts, with the numbers by which a piece of such a text names them. */
 export const places = { key: 0, field: 1, value: 2 } as const
 export type Place = typeof places.field | typeof places.value
 
-/** The layouts with all their properties, because V8 reads from objects of one shape much faster. */
+/** A copy of `layouts` in which each object has all properties, because V8 reads from objects of one shape much faster. */
 const shapes = layouts.map(({ kind, field, value, isValueOptional }) => ({
   kind,
   field,
@@ -27,12 +27,12 @@ const shapes = layouts.map(({ kind, field, value, isValueOptional }) => ({
 }))
 type Shape = (typeof shapes)[number]
 
-/** A row has the head and database, and then the first and end offsets of the field and the value. */
+/** The numbers of each row in `#rows`: the effect's head byte, its database, and the first and end offsets of field and value. */
 const rowSize = 6
 const doubleSize = 8
 /** A varint below this is one byte. */
 const shortSizeEnd = 0x80
-/** The first offset of a text that has come in pieces. */
+/** Takes the place of the first offset for a text that has come in pieces. */
 const inPieces = -1
 const noNumbers: DataView = new DataView(emptyBytes.buffer)
 
@@ -44,16 +44,16 @@ export class EffectDecoder {
   /** The last chunk and the number of its effects, which are called rows. */
   bytes: Uint8Array = emptyBytes
   count = 0
-  /** By row. */
+  /** The key of each row. */
   keys: string[] = []
   #numbers = noNumbers
   #rows = new Int32Array(16 * rowSize)
   /** The texts that have come in pieces, by the index of their first offset in `#rows`. */
   readonly #longTexts = new Map<number, string>()
-  /** Of the next effect's key, field and value. */
+  /** The pieces so far of the next effect's key, field and value. */
   readonly #pieces = ['', '', '']
 
-  /** Errors: frame-malformed, format-unsupported. */
+  /** Returns the effects of a chunk as objects. Errors: frame-malformed, format-unsupported. */
   decode(chunk: Uint8Array): Effect[] {
     this.read(chunk)
     const effects = this.keys.map((_, row) => this.effectAt(row))
@@ -92,7 +92,7 @@ export class EffectDecoder {
     return ((this.#rows[row * rowSize] as number) & valueFlag) !== 0
   }
 
-  /** Whether the chunk says that the row has the key of the one before. */
+  /** Whether the row is marked as having the same key as the row before. */
   continuesAt(row: number): boolean {
     return row < this.count && ((this.#rows[row * rowSize] as number) & sameKeyFlag) !== 0
   }
@@ -226,7 +226,7 @@ export class EffectDecoder {
   }
 }
 
-/** Errors: those of `EffectDecoder.decode`. */
+/** Decodes chunks lazily into their effects. Errors: those of `EffectDecoder.decode`. */
 export function* effectsInChunks(chunks: Iterable<Uint8Array>): Iterable<Effect> {
   const decoder = new EffectDecoder()
   for (const chunk of chunks) yield* decoder.decode(chunk)

@@ -28,11 +28,11 @@ export interface Effect {
   readonly database: number
   readonly key: string
   readonly field: Scalar
-  /** Undefined removes an item or an expiry. */
+  /** The value to write. Undefined removes an item or an expiry. */
   readonly value: Scalar | undefined
 }
 
-/** Whole effects in the form that they have in a chunk. The first has its key. */
+/** Whole effects, encoded as in a chunk. The first one spells out its key, so it does not depend on an earlier effect. */
 export type Encoded = Uint8Array
 
 export interface Layout {
@@ -42,7 +42,7 @@ export interface Layout {
   readonly isValueOptional?: true
 }
 
-/** The index is the code in a chunk. */
+/** The layout of each kind of effect. Its index is the kind's code in a chunk. */
 export const layouts: readonly Layout[] = [
   { kind: 'reset' },
   { kind: 'mapping', value: 'text' },
@@ -71,7 +71,7 @@ export const valueFlag = 0x80
 /** A longer string travels in pieces in front of its effect. */
 export const inlineSizeMax: number = 20 * 1024
 const pieceSize = 64 * 1024
-/** With one more effect or piece, a chunk still has at most 256 KiB. */
+/** A chunk ends when it reaches this size. With the effect or piece that crosses it, a chunk still has at most 256 KiB. */
 const fullChunkSize = 191 * 1024
 
 const hasFields: readonly boolean[] = layouts.map(({ field }) => field !== undefined)
@@ -95,7 +95,7 @@ function sizeOf(scalar: Scalar): number {
 /** `shared`: a chunk is valid only until an encoder runs again. That saves fresh memory for a caller that copies it at once. */
 export type ChunkMemory = 'own' | 'shared'
 
-/** Reads `effects` only as far as the next chunk needs. */
+/** Encodes effects into chunks. It reads `effects` only as far as the next chunk needs. */
 export function* encodeEffects(
   effects: Iterable<Effect | Encoded>,
   chunkSize: number = fullChunkSize,
@@ -117,7 +117,7 @@ export function* encodeEffects(
       chunkEnd = putEffect(chunk, nextOffset(), effect, isSameKey)
       last = effect
     }
-    // The next chunk has to repeat the key.
+    // A chunk with a long key ends only when it is full, because the next chunk has to repeat the key.
     if (chunkEnd < (isLong(last?.key) ? fullChunkSize : Math.min(chunkSize, fullChunkSize))) continue
     last = undefined
     yield takeChunk(memory)
@@ -125,7 +125,9 @@ export function* encodeEffects(
   if (chunkEnd > 0) yield takeChunk(memory)
 }
 
-/** Returns the offset after the effect. Of a long text it writes only the size, because pieces have its content. */
+/**
+ * Writes an effect, and returns the offset after it. Of a long text it writes only the size, because pieces carry its content.
+ */
 export function putEffect(memory: MemoryView, first: number, effect: Effect, isSameKey: boolean): number {
   const { kind, value } = effect
   if (kind !== lastKind) {
@@ -183,7 +185,7 @@ function putScalar({ bytes, numbers }: MemoryView, at: number, scalar: Scalar): 
   return at + 8
 }
 
-/** Returns the end of the chunk, which it begins if need be. */
+/** Returns the offset for the next effect. For an empty chunk, it first writes the version byte. */
 function nextOffset(): number {
   if (chunkEnd === 0) chunk.bytes[chunkEnd++] = formatVersion
   return chunkEnd

@@ -2,7 +2,10 @@ import { assert, type Steps } from '../../base/util/index.ts'
 import type { Cell, Cells } from '../cells/index.ts'
 import { heapPositionOf, setHeapPosition } from './key-cell.ts'
 
-/** The times of a node's children share a cache line or two, while each level writes to the cell of another key. */
+/**
+ * The children of each node of the heap. A wide node is cheap, because their times share a cache line or two. A deep heap is not,
+ * because each level writes to the cell of another key.
+ */
 const childCount = 8
 const partBits = 14
 const partSize = 2 ** partBits
@@ -23,7 +26,7 @@ export class ExpiryHeap {
     this.#cells = cells
   }
 
-  /** The first position has the earliest. */
+  /** Returns the expiry at a position of the heap. Position 0 has the earliest. */
   timeAt(position: number): number {
     return (this.#times[position >> partBits] as Float64Array)[position & (partSize - 1)] as number
   }
@@ -37,7 +40,7 @@ export class ExpiryHeap {
     this.#settle(this.count++, cell, expiresAt)
   }
 
-  /** `position` is where the key is now. */
+  /** Changes the expiry of the key that is now at `position`. */
   update(position: number, cell: Cell, expiresAt: number): void {
     this.#settle(position, cell, expiresAt)
   }
@@ -46,7 +49,7 @@ export class ExpiryHeap {
     const position = this.positionOf(cell)
     const last = --this.count
     if (position < last) this.#settle(position, this.cellAt(last), this.timeAt(last))
-    // Half a part of slack, so that the next key does not allocate again.
+    // The last part is freed only with half a part of slack, so that the next key does not allocate it again.
     if (last >= (this.#times.length - 1.5) * partSize) return
     this.#times.pop()
     this.#keys.pop()
@@ -58,7 +61,7 @@ export class ExpiryHeap {
     return position
   }
 
-  /** Visits the keys that have expired, and only these. Between the steps, only keys that have not may be added. */
+  /** Visits the keys that have expired, and only these. Between the steps, the only allowed change is to add unexpired keys. */
   *visitExpired(nowMs: number, visit: (cell: Cell) => void): Steps<void> {
     const positions = this.count > 0 && this.timeAt(0) <= nowMs ? [0] : []
     for (let visited = 1; positions.length > 0; visited++) {
@@ -105,7 +108,7 @@ export class ExpiryHeap {
     setHeapPosition(this.#cells, cell, position)
   }
 
-  /** The first part grows with its keys, because most databases have few. */
+  /** Makes room for one more key. The first part grows with its keys, because most databases have few. */
   #makeRoom(): void {
     const number = this.count >> partBits
     const [times, keys] = [this.#times[number], this.#keys[number]]

@@ -14,13 +14,13 @@ import {
 import { type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 
-/** Redis keeps the fields of a hash in the order of their arrival up to this number, and programs rely on that. */
+/** Up to this many fields, Redis keeps a hash in the order of insertion, and programs rely on that. */
 const arrivalCountMax = 512
 const hashSize = 4
-/** A walk copies the values of a larger collection one by one. */
+/** Up to this size, `walk` copies all values at once. In a larger collection, it copies them one by one. */
 const copiedBytesMax = 256 * 1024
 
-/** For one walk in the order of arrival: the hash of each rank, its piece and index, and a hash table of the ranks plus one. */
+/** Scratch space for `#eachByArrival`: the hash of each rank, its piece and index, and a hash table of the ranks plus one. */
 const hashes = new Int32Array(arrivalCountMax)
 const places = new Int32Array(arrivalCountMax)
 const ranksByHash = new Uint16Array(2 * arrivalCountMax)
@@ -64,14 +64,14 @@ export class Fields {
     return this.#tree.get(hashOfString(field), field)
   }
 
-  /** Of a text. Returns false if the field does not exist. */
+  /** Writes the value of a field, which must be a text, to `out`. Returns false if the field does not exist. */
   showField(field: string, out: ReplySink): boolean {
     const item = this.#tree.find(hashOfString(field), field)
     item?.showValue(out)
     return item !== undefined
   }
 
-  /** Of a text. Undefined if the field does not exist. */
+  /** Returns the length of a field's value, which must be a text. Undefined if the field does not exist. */
   sizeOf(field: string): number | undefined {
     return this.#tree.find(hashOfString(field), field)?.valueLength()
   }
@@ -85,7 +85,7 @@ export class Fields {
     return before
   }
 
-  /** Any field. There must be one. */
+  /** The name of an arbitrary field. There must be one. */
   get some(): string {
     return this.#tree.itemsFrom(0).name()
   }
@@ -99,7 +99,7 @@ export class Fields {
     return this.#owner.bytes <= copiedBytesMax ? this.#byArrival(this.#arrivals, pairOf) : this.#withValues()
   }
 
-  /** Whether `show` works. It cannot pause between the fields of an order of arrival. */
+  /** Whether `show` may be used. In the order of arrival it cannot pause, so the collection must be small enough. */
   get canShow(): boolean {
     return this.#arrivals === undefined || this.#owner.bytes <= copiedBytesMax
   }
@@ -187,7 +187,7 @@ export class Fields {
       let at = hash & rankMask
       while (hashes[(ranksByHash[at] as number) - 1] !== hash) at = (at + 1) & rankMask
       const rank = (ranksByHash[at] as number) - 1
-      // Several fields can have this hash, and no hash is negative.
+      // Several fields can have this hash, so the used one is overwritten with -1, which no hash equals.
       hashes[rank] = -1
       const piece = pieces[(places[rank] as number) >> 16] as PieceItems
       piece.index = (places[rank] as number) & 0xffff
@@ -195,7 +195,7 @@ export class Fields {
     }
   }
 
-  /** The tree has gained or lost a field with this hash. */
+  /** Updates `#arrivals` after the tree has gained or lost a field with this hash. */
   #noteArrival(before: Cell, hash: number, isAdded: boolean): void {
     const { cells } = this.#owner
     const arrivals = before === noCell ? cells.take(0) : before

@@ -31,7 +31,7 @@ const markBytes = 64
 const [copyBytes, itemBytes] = [160, 80]
 
 /**
- * The keys of the clients at one moment, by copy on write: a key that has not been read yet is copied before its first change.
+ * A copy-on-write view of the clients' keys at one moment: a key that has not been read yet is copied before its first change.
  * A flush only drops a database, so the frozen one stays as it is until `close`.
  * Expired keys and fields are included.
  */
@@ -42,9 +42,9 @@ export class FrozenDataset {
   readonly #sources = new Map<Database, Source>()
   /** The database and slot that `next` reads, as one number. */
   #position = 0
-  /** The keys of that slot that `next` has not looked at. Undefined before it begins. */
+  /** The keys of that slot that `next` has not looked at. Undefined until `next` begins with the slot. */
   #keys: string[] | undefined
-  /** By position: the keys that are copied, or that did not exist. */
+  /** By position, the keys that need no further copy: they are copied already, or did not exist at the frozen moment. */
   readonly #marks = new Map<number, { readonly keys: StringSet; bytes: number }>()
   readonly #copies: (readonly [FrozenKey, bytes: number])[] = []
   /** The copy that `next` makes in steps. */
@@ -70,7 +70,7 @@ export class FrozenDataset {
     this.#live.beforeChange.add(this.#beforeChange)
   }
 
-  /** Each key once, in no order, and then undefined. Error `cancelled`: the copies took too much memory. */
+  /** Returns each key once, in no order, and then undefined. Error `cancelled`: the copies took too much memory. */
   *next(): Steps<FrozenKey | undefined> {
     for (;;) {
       if (this.#isClosed)
@@ -100,7 +100,7 @@ export class FrozenDataset {
     this.#copies.length = 0
   }
 
-  /** One key may be of any size. */
+  /** Copies a key before it changes. The limit is checked before the copy, so a single key may be of any size. */
   readonly #beforeChange = (database: Database, key: string): void => {
     const source = this.#sources.get(database)
     if (source === undefined) return
@@ -110,7 +110,7 @@ export class FrozenDataset {
     else finish(this.#copyKey(source, key))
   }
 
-  /** Skips the databases that have no keys. */
+  /** Returns the database at `#position`, skipping those without keys. Undefined after the last one. */
   #currentSource(): Source | undefined {
     for (const source of this.#sources.values()) {
       if (this.#position >= (source.number + 1) * slotCount) continue
@@ -126,7 +126,7 @@ export class FrozenDataset {
     this.#keys = undefined
   }
 
-  /** Returns false if the key needs no copy any more. */
+  /** Marks a key as copied. Returns false if it needs no copy, because it is marked already or `next` has passed its slot. */
   #mark({ number }: Source, key: string): boolean {
     const position = number * slotCount + (hashOfString(key) % slotCount)
     if (position < this.#position) return false

@@ -12,8 +12,8 @@
  *
  * Invariants
  * 1. Applying the sealed effects in their order gives the leader's data and checksum.
- * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place
- *    wins, and a place without a write has not changed.
+ * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each key or
+ *    item wins, and one without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
  * 4. Deleting or renaming a key, flushing a database, and their undo take constant time. So does the split of a shard.
  * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.

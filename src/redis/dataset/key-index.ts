@@ -52,14 +52,14 @@ export class KeyIndex {
     this.#list(key, this.#values.largeOf(this.#values.key.open(cell))?.expiries?.order.at(0)?.score)
   }
 
-  /** Of all keys and fields. Infinity for none. */
+  /** The earliest expiry of all keys and fields, or Infinity if there is none. */
   get earliestExpiry(): number {
     const never = Number.POSITIVE_INFINITY
     const { expiring, expiringHashes } = this
     return Math.min(expiring.count > 0 ? expiring.timeAt(0) : never, expiringHashes.at(0)?.score ?? never)
   }
 
-  /** A key that has expired, or a hash with a field that has. */
+  /** Returns a key that has expired, or a hash with an expired field. Undefined if there is none. */
   firstExpired(nowMs: number): string | undefined {
     const { expiring, expiringHashes } = this
     if (expiring.count > 0 && expiring.timeAt(0) <= nowMs)
@@ -68,7 +68,7 @@ export class KeyIndex {
     return first !== undefined && first.score <= nowMs ? first.member : undefined
   }
 
-  /** Before the expiry in a cell changes. Returns the key's position in the heap if it stays there. */
+  /** Call it before the expiry in a cell changes. Returns the key's position in the heap if the key stays in the heap. */
   #leave(cell: Cell, expiresAt: number | undefined): number | undefined {
     if (!this.#values.key.open(cell).hasExpiry) return undefined
     if (expiresAt !== undefined) return this.expiring.positionOf(cell)

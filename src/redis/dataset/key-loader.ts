@@ -1,4 +1,4 @@
-// Builds the cell of a key straight from the bytes of a chunk. A snapshot is little else than such keys.
+// Builds the cell of a key straight from the bytes of a chunk. Most of a snapshot consists of keys that can be built this way.
 import { type Cell, copyRange, noCell, putNumber, putSize } from '../cells/index.ts'
 import { type EffectDecoder, type Place, places } from './effect-decoder.ts'
 import { forms, type KeyCell } from './key-cell.ts'
@@ -17,13 +17,15 @@ const typeSums = Object.fromEntries(smallTypes.map((type) => [type, sumOfScalar(
   SmallType,
   number
 >
-/** The items of one collection, with room for a size or number beyond the limit, and the sums of their fields. */
+/**
+ * Scratch space for the packed items of one collection, with room for a size or number beyond the limit, and their fields' sums.
+ */
 const packed = new Uint8Array(smallSizeMax + 16)
 const fieldSums = new Int32Array(smallCountMax)
 
 /**
  * Reads a `string` effect, or a `create` effect with the items that follow it, and then perhaps the key's expiry. The cell is
- * what these effects would give one by one. It stops before an item that needs more than to be appended.
+ * what these effects would give one by one. It stops before an item that cannot simply be appended.
  */
 export class KeyLoader {
   /** The first row that the last `load` has not used. */
@@ -108,14 +110,14 @@ export class KeyLoader {
     return rows.hasValueAt(row) ? rows.numberAt(row, places.value) : undefined
   }
 
-  /** This and `#packText` return the sum of what they have packed. */
+  /** Appends a number to `packed`. This and `#packText` return the checksum term of what they have packed. */
   #packNumber(row: number, place: Place): number {
     const number = this.#rows.numberAt(row, place)
     if (this.#at <= smallSizeMax) this.#at = putNumber(packed, this.#at, number)
     return sumOfScalar(number)
   }
 
-  /** A text that does not fit is only counted. */
+  /** Appends a text to `packed`. A text that does not fit only advances `#at`, so that the caller notices the overflow. */
   #packText(row: number, place: Place): number {
     const rows = this.#rows
     const size = rows.sizeOf(row, place)

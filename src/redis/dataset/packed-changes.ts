@@ -1,5 +1,5 @@
-// Changes that wait for their commit are bytes. An object for each would take ten times their memory, and would have to be
-// encoded later, when its strings have left the cache of the CPU.
+// Changes that wait for their commit are kept as bytes. An object for each would take ten times the memory, and would have to be
+// encoded later, when its strings have left the CPU cache.
 import {
   allocateView,
   concatBytes,
@@ -26,15 +26,17 @@ export interface Position {
   readonly undoSize: number
 }
 
-/** A larger effect stays an object, which costs little beside its strings. */
+/** The largest effect that is packed. A larger one stays an object, which costs little compared with its strings. */
 export const packedEffectSizeMax: number = 8 * 1024
 
 const pageSize = 32 * 1024
 /** What one change takes besides `sizeOfEffect`: the sizes of its texts, and its undo. */
 const extraSizeMax = 32 + overwrittenSizeMax
-/** Fewer bytes are copied out of their page, so that a commit unit with many seals does not hold a page for each. */
+/**
+ * Changes of up to this size are copied out of their page, so that a commit unit with many seals does not hold a page for each.
+ */
 const copiedSizeMax = 2 * 1024
-/** So many pages hold the changes of a busy leader. */
+/** The most pages that are kept for reuse. That many hold the changes of a busy leader. */
 const sparePageCountMax = 64
 /** The first byte of an undo record tells what the change has replaced. A text or a number follows it. */
 const tags = { nothing: 0, noCell: 1, number: 2, text: 3, kept: 4 } as const
@@ -43,7 +45,7 @@ const sparePages: MemoryView[] = []
 const noPage = allocateView(0)
 const slab = new Slab()
 
-/** Changes that have followed each other. */
+/** A run of consecutive changes, as bytes. */
 export class PackedChanges {
   effects: Encoded
   /** What the changes have replaced, if it is no short text or number: cells, databases and long strings. */
@@ -93,7 +95,7 @@ export class ChangePacker implements TextSink {
   #kept: Before[] = []
   #effectsEnd = 0
   #undoFirst = 0
-  /** `bytes` has written the undo record of the next effect. */
+  /** Whether `bytes` has already written the undo record of the next effect. */
   #hasUndo = false
   /** The effect whose key the next one can share. */
   #last: Effect | undefined
@@ -121,7 +123,7 @@ export class ChangePacker implements TextSink {
     return this.#effectsEnd + effectSize + extraSizeMax <= this.#undoFirst
   }
 
-  /** Takes the string that the next effect overwrites. */
+  /** Writes the undo record for the string that the next effect overwrites in place. */
   bytes(memory: MemoryView, first: number, size: number): void {
     copyBetween(memory, first, this.#page, this.#beginText(size), size)
     this.#hasUndo = true
@@ -136,8 +138,8 @@ export class ChangePacker implements TextSink {
   }
 
   /**
-   * Adds the removal of a stream's entry, straight from its bytes. `effect` stands for it, with an empty field. Returns the size
-   * of the id.
+   * Adds the removal of a stream's entry, straight from its bytes. `effect` is that removal with an empty field, into which the
+   * entry's id is copied. Returns the size of the id.
    */
   addRemoval(effect: Effect, entry: PieceItems): number {
     entry.showValue(this)
@@ -157,7 +159,7 @@ export class ChangePacker implements TextSink {
     },
   }
 
-  /** The last effect must write to the same place. Its undo stays. */
+  /** Replaces the last effect with one that writes to the same key and field. The undo record stays. */
   replaceLast(effect: Effect): void {
     this.#effectsEnd = putEffect(this.#page, this.#lastFirst, effect, this.#isLastShared)
     this.#last = effect

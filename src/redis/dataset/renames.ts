@@ -1,7 +1,7 @@
 /**
- * The one effect that is no blind write. A rename exchanges the contents of two names, and then empties the first. So follow each
- * content through its names: all other effects are blind writes to it. A replay is then exact over a snapshot that has each
- * content under the name that it had where the replay begins.
+ * A rename is the only effect that is no blind write. It acts as if it swapped the contents of two names and then emptied the
+ * first. Each content can thus be followed through its names, and all other effects are blind writes to it. So a replay over a
+ * snapshot is exact if the snapshot has each content under the name that it had at the start of the replay.
  */
 import { StringMap } from '../../base/util/index.ts'
 import type { Effect } from './effects.ts'
@@ -12,7 +12,7 @@ export interface Name {
   readonly key: string
 }
 
-/** A place in the list of all renames. Only those after a moment that somebody holds take memory. */
+/** A position in the linked list of all renames. Only the renames after a moment that somebody still holds take memory. */
 export interface Moment {
   next: (Moment & { readonly from: Name; readonly to: Name }) | undefined
 }
@@ -21,7 +21,7 @@ export function targetOf({ field, value }: Effect): Name {
   return { database: field as number, key: value as string }
 }
 
-/** One text for a name. */
+/** Returns a string that identifies a name, for use as the key of a map. */
 export function idOf({ database, key }: Name): string {
   return String.fromCharCode(database) + key
 }
@@ -30,10 +30,10 @@ function nameOf(id: string): Name {
   return { database: id.charCodeAt(0), key: id.slice(1) }
 }
 
-/** The renames of one dataset. An undo is another one. */
+/** The renames of one dataset. The undo of a rename is recorded as another rename. */
 export class Renames {
   now: Moment = { next: undefined }
-  /** After the last effect that is committed. */
+  /** The moment after the last effect that is committed. */
   committed: Moment = this.now
 
   add(from: Name, to: Name): void {
@@ -53,7 +53,7 @@ export class MovedNames {
     this.#seen = since
   }
 
-  /** As they were at that moment. */
+  /** Returns the names that were part of a rename, as they were at the starting moment. */
   all(): Name[] {
     this.catchUp()
     return Array.from(this.#presentByFirst.keys(), nameOf)
@@ -64,7 +64,7 @@ export class MovedNames {
     return nameOf(this.#presentByFirst.get(idOf(first)) ?? idOf(first))
   }
 
-  /** Call it now and then, so that no call takes long. */
+  /** Processes the renames since the last call. Call it regularly, so that no call takes long. */
   catchUp(): void {
     for (let rename = this.#seen.next; rename !== undefined; rename = rename.next) {
       const [from, to] = [idOf(rename.from), idOf(rename.to)]

@@ -7,20 +7,26 @@ import type { Values } from './values.ts'
 
 /** The changes between two seals. They keep what they have replaced, until one call of `undo` or `commit`. */
 export interface Effects {
-  /** For `Dataset.apply`, which must get all of them in this order. They can be read lazily, until the undo or commit. */
+  /** Returns the effects as chunks, all of which `Dataset.apply` must get in order. Read them before the undo or commit. */
   chunks(memory?: ChunkMemory): Iterable<Uint8Array>
-  /** All later changes must be sealed and undone already. */
+  /** Undoes the changes. All later changes must be sealed and undone already. */
   undo(): void
   commit(): void
 }
 
-/** Hears the fate of effects that have changed something, with about the number of values that are to be freed. */
+/** Called when effects that have changed something are undone or committed, with about the number of values to be freed. */
 type Settled = (fate: 'undone' | 'committed', freedCount: number) => void
 
-/** A follower applies a chunk in one step. With one more page of changes, this is about 3,000 tiny effects. */
+/**
+ * The size at which a chunk ends. A follower applies a chunk in one step, so it is small: even with one more page of changes, it
+ * has about 3,000 tiny effects.
+ */
 const sealedChunkSize = 12 * 1024
 
-/** A class, because V8 would build a prototype for the generator of each new object, which takes as long as a small commit. */
+/**
+ * This is a class and not an object literal, because V8 would build a prototype for the generator method of each new object,
+ * which takes as long as a small commit.
+ */
 export class SealedEffects implements Effects {
   readonly #shared: Shared
   readonly #settled: Settled
@@ -62,7 +68,7 @@ export class SealedEffects implements Effects {
     this.#settled('committed', log.commit(this.#changes, this.#values))
   }
 
-  /** Returns false if there are no changes. */
+  /** Marks the effects as undone or committed. Returns false if there are no changes. */
   #settle(): boolean {
     assert(!this.#isSettled, 'effects are undone or committed, once')
     this.#isSettled = true

@@ -20,7 +20,10 @@ export function packVersions(versions: readonly Version[]): string {
   return pack(versions.flatMap(([value, writtenAtMs]) => [`${writtenAtMs}`, value]))
 }
 
-/** A context names a version by its time and by 53 bits of its content, so plain strings need no version number. */
+/**
+ * Returns the entry by which a context names a version: its time, and a 53-bit hash of its value in place of an actor. So plain
+ * strings need no version number.
+ */
 export function markOf([value, writtenAtMs]: Version): Seen {
   return { actor: (sumOfText(value) >>> 11) * 2 ** 32 + crc32c(bytesFromLatin1(value)), through: writtenAtMs }
 }

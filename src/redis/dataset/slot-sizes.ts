@@ -1,10 +1,10 @@
 import { slotCount, slotOf } from '../structures/index.ts'
 
 const pageSlots = 128
-/** The numbers of a slot, by their position. */
+/** The offsets of a slot's totals within a page, and how many numbers a slot has. */
 const [countAt, expiringAt, bytesAt, sumAt, width] = [0, 1, 2, 3, 4]
 
-/** As in `Database`. */
+/** The totals that `Database` keeps under the same names. */
 interface Totals {
   count: number
   expiringCount: number
@@ -14,11 +14,11 @@ interface Totals {
 
 /** The totals of a shard in each slot of Redis Cluster. */
 export class SlotSizes {
-  /** A page is allocated by its first key, because every flush begins with new sizes. */
+  /** A page is allocated only when one of its slots gets a key, because every flush creates a new `SlotSizes`. */
   readonly #pages: (Float64Array | undefined)[] = new Array(slotCount / pageSlots).fill(undefined)
-  /** The slots that have keys. */
+  /** The number of slots that have keys. */
   usedCount = 0
-  /** A change of a key comes in several calls. */
+  /** Caches the slot of the last key, because one change of a key causes several calls. */
   #lastKey = ''
   #lastSlot = slotOf('')
 
@@ -67,7 +67,10 @@ export class SlotSizes {
     return upper
   }
 
-  /** The slot within a range that parts its bytes most evenly, and then its slots. The range has at least two slots. */
+  /**
+   * Returns the slot that splits [first, end) into halves with the most equal bytes. A tie goes to the more equal number of
+   * slots. The range must have at least two slots.
+   */
   middleOf(first: number, end: number): number {
     let balance = 0
     for (let slot = first; slot < end; slot++) balance -= this.#get(slot, bytesAt)

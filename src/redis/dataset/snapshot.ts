@@ -1,4 +1,4 @@
-// The effects that rebuild a database. The data may change meanwhile: what does not change is among them.
+// Produces the effects that rebuild a database. The data may change meanwhile; everything that does not change is included.
 import { type Cell, copyRange, ItemReader, noCell, putSize, putText } from '../cells/index.ts'
 import { slotCount } from '../structures/index.ts'
 import type { Collection } from './collection.ts'
@@ -17,22 +17,25 @@ import type { Name } from './renames.ts'
 import { countSize, type SmallCollection, type SmallType, smallTypeOf } from './small-collection.ts'
 import { pageSize, sliceString, stringSize } from './strings.ts'
 
-/** Small keys are encoded straight from their cells, until they have so many bytes. */
+/** Small keys are encoded straight from their cells into a run, which is emitted when it has this many bytes. */
 const runSizeMax = 16 * 1024
 const copiedKeySizeMax = 1_024
 const doubleSize = 8
 
-/** The head of each kind of effect, with a value. */
+/** The first byte of each kind of effect, with the flag that a value follows. */
 const heads = Object.fromEntries(layouts.map(({ kind }, code) => [kind, code | valueFlag])) as Record<
   EffectKind,
   number
 >
-/** Shared by all snapshots: the encoder has copied it before any of them goes on. It has room for one more key. */
+/**
+ * The buffer for a run, with room for one key beyond the limit.
+ * All snapshots share it: the encoder copies a run before any of them goes on.
+ */
 const run = new Uint8Array(runSizeMax + 2 * pageSize)
 const runNumbers = new DataView(run.buffer)
 const reader = new ItemReader()
 
-/** `current` returns the physical database with this number as it is now. */
+/** Yields the effects that rebuild the physical database `number`. `current` returns that database as it is at the time. */
 export function* effectsOf(
   number: number,
   current: () => Database | undefined,
@@ -75,7 +78,7 @@ function putKey(size: number, database: number, key: KeyCell): number {
   return putDouble(at + 1, expiresAt)
 }
 
-/** A packed text has the form of a string in a chunk. */
+/** Adds the effects for the items of a small collection. Its texts are copied as they are, because a chunk has the same form. */
 function putItems(first: number, type: SmallType, { bytes, valueFirst, valueEnd }: KeyCell): number {
   const head = heads[type] | sameKeyFlag
   let at = first
@@ -104,8 +107,8 @@ function putDouble(at: number, number: number): number {
 }
 
 /**
- * For any key. It gets `name`, and `find` returns where it is now. If it is deleted or replaced meanwhile, the effects may end
- * early: the replay then does that too.
+ * Yields the effects that rebuild a key of any size under `name`. `find` returns where the key is now. If it is deleted or
+ * replaced meanwhile, the effects may end early, because the replay deletes or replaces it too.
  */
 export function* effectsOfKey(
   name: Name,

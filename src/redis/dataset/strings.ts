@@ -131,7 +131,7 @@ function resizePages(key: KeyCell, before: number, size: number): void {
   cells.pageOf(last).bytes.fill(0, cells.offsetOf(last) + oldSize, cells.offsetOf(last) + newSize)
 }
 
-/** The string must have the room. */
+/** Writes `part` at `offset`. The string must be long enough already. */
 function put(key: KeyCell, offset: number, part: string): void {
   if (!key.isPaged) {
     putLatin1(key.bytes, key.valueFirst + offset, part)

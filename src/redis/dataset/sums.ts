@@ -1,10 +1,10 @@
-// The terms of the checksum. They are added up, so their order does not matter, and a change subtracts the old term.
+// The terms of the dataset's checksum. They are added up, so their order does not matter, and a change subtracts the old term.
 import type { MemoryView } from '../../base/util/index.ts'
 import { copyRange } from '../cells/index.ts'
 import type { TextSink } from '../pieces/index.ts'
 import type { Scalar } from './effects.ts'
 
-/** Of a longer string, only so many bytes count. */
+/** At most this many bytes of a string enter its term, evenly spaced. */
 const sampleCount = 32
 
 const double = new DataView(new ArrayBuffer(8))
@@ -22,7 +22,7 @@ export function sumOfText(text: Text): number {
   return sum
 }
 
-/** The same for the bytes in [first, end). */
+/** Like `sumOfText`, for the bytes in [first, end). */
 export function sumOfBytes(bytes: Uint8Array, first: number, end: number): number {
   const length = end - first
   const stride = ((length + sampleCount - 1) / sampleCount) | 0
@@ -31,7 +31,7 @@ export function sumOfBytes(bytes: Uint8Array, first: number, end: number): numbe
   return sum
 }
 
-/** Has the sum of the last text that it has got. */
+/** A sink that computes the term of the last text that it has received. */
 export class TextSummer implements TextSink {
   sum = 0
 
@@ -70,7 +70,7 @@ export function sumOfNumber(number: number): number {
   return mix(double.getInt32(0), double.getInt32(4))
 }
 
-/** Not linear, so that two fields that exchange their values change the total. */
+/** Combines two terms. It is not linear, so that the total changes if two fields exchange their values. */
 export function mix(one: number, other: number): number {
   let sum = Math.imul(one ^ (one >>> 15), 0x85ebca6b) ^ other
   sum = Math.imul(sum ^ (sum >>> 16), 0x21f0aaad)

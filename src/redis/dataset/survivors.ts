@@ -9,9 +9,9 @@ import type { Stream } from './stream.ts'
 
 type Pair = readonly [field: Scalar, value: Scalar]
 
-/** Removing fewer items one by one is quick, and so is removing fewer than so many for each that stays. */
+/** A trim rebuilds a collection only if it removes at least 256 items, and 4 for each that stays. Fewer are quick to remove. */
 const [removedCountMin, removedPerSurvivorMin] = [256, 4]
-/** Removals do not count towards the limit of a transaction, so their replacement takes at most this share of it. */
+/** The survivors may take at most this share of a transaction's limit, because the removals that they replace would not count. */
 const limitShare = 1 / 16
 
 /**

@@ -11,16 +11,19 @@ export interface Description extends KeySample {
 /** What the policies of eviction judge. */
 export type Traits = Pick<KeySample, 'idleMs' | 'frequency' | 'expiresAt'>
 
-/** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
+/**
+ * The unit of access times. Ticks wrap around at 32 bits, so that they fit into a key's cell.
+ * An idle time is right for six years.
+ */
 const tickMs = 100
 
 /** Records when and how often this node has used each key. */
 export class Usage {
-  /** Undefined: accesses are not counted. */
+  /** The settings of LFU. If undefined, the frequency of accesses is not counted. */
   lfu: Lfu | undefined
   readonly #clock: { readonly nowMs: number }
   readonly #random: () => number
-  /** The clock is at 0 while a node restores its data. Such keys count as used when it first shows a time. */
+  /** Ticks count from the first real time. The clock is at 0 while a node restores its data, so those keys count as used then. */
   #firstTick = 0
   #tickAtStart = 0
   /** The last time that was converted, and its tick. */
@@ -32,19 +35,22 @@ export class Usage {
     this.#random = random
   }
 
-  /** Keys of `other` have come here, and keep their idle times. */
+  /** Takes over the time base of `other`, so that keys that come from there keep their idle times. */
   continueFrom(other: Usage): void {
     this.#tickAtStart = other.#tick()
     this.#firstTick = other.#firstTick
     this.#lastMs = Number.NaN
   }
 
-  /** For a new key. */
+  /** Initializes the access data of a new key. */
   begin(key: KeyCell): void {
     key.setUse(this.#tick(), newKeyFrequency)
   }
 
-  /** Returns false if this use makes no difference: uses are not counted, and the last one was in the same tick. */
+  /**
+   * Records an access.
+   * Returns false if nothing has changed: frequencies are not counted, and the last access was in the same tick.
+   */
   use(key: KeyCell): boolean {
     const { lfu } = this
     const tick = this.#tick()
@@ -60,7 +66,7 @@ export class Usage {
     key.setUse((this.#tick() - Math.min((idleSeconds * 1_000) / tickMs, 2 ** 30)) | 0, frequency)
   }
 
-  /** `number` is that of the logical database. A caller that knows the name of the key saves a copy. */
+  /** Describes a key. `number` is its logical database. A caller that knows the key's name passes it, which saves a copy. */
   describe(number: number, database: Database, cell: Cell, name?: string): Description {
     const key = database.values.key.open(cell)
     const bytes = database.bytesOf(key)
@@ -74,7 +80,10 @@ export class Usage {
     return { idleMs: this.#idleMsOf(key), frequency: this.#frequencyOf(key), expiresAt }
   }
 
-  /** It falls by one at the end of each period, also between accesses that are less than a period apart. */
+  /**
+   * Returns the frequency after decay.
+   * It falls by one at the end of each period, even between accesses within less than a period.
+   */
   #frequencyOf(key: KeyCell): number {
     const periodMs = (this.lfu?.decayMinutes ?? 0) * 60_000
     if (periodMs === 0) return key.frequency()

@@ -20,7 +20,10 @@ import { mix, sumOfScalar } from './sums.ts'
 
 /** The value of a key with a `Collection` is `i32 number of the object | f64 its bytes at the last change`. */
 const [referenceSize, bytesAt] = [12, 4]
-/** Well below the limits of a small collection, so that a size that goes up and down causes few conversions. */
+/**
+ * A large collection becomes small again at these limits. The count is far below `smallCountMax`, so that a size that goes up and
+ * down causes few conversions.
+ */
 const [shrunkCountMax, shrunkBytesMax] = [smallCountMax / 4, smallSizeMax]
 
 /**
@@ -33,7 +36,7 @@ export class Values {
   readonly hasher: KeyHasher
   readonly #collections: (Collection | undefined)[] = []
   readonly #freeNumbers: number[] = []
-  /** How many snapshots have paused within each. */
+  /** How many snapshots have paused within each large collection. */
   readonly #walkCounts = new WeakMap<Collection, number>()
 
   /** `seed` must be secret, or clients could choose colliding keys. */
@@ -89,7 +92,7 @@ export class Values {
     return smallTypeOf(form) ?? (this.largeOf(key) as Collection).type
   }
 
-  /** Undefined for a string. The view of a small collection is valid until the next change. */
+  /** Returns the key's collection, or undefined for a string. The view of a small collection is valid until the next change. */
   collectionOf(key: KeyCell): Collection | SmallCollection | undefined {
     const type = smallTypeOf(key.form)
     return type === undefined ? this.largeOf(key) : new SmallCollection(type, key, key.cell)
@@ -101,7 +104,7 @@ export class Values {
       : undefined
   }
 
-  /** The key must have a collection. Undefined removes the item. Returns the old value. */
+  /** Sets an item of the key's collection, which must exist, or removes it if `value` is undefined. Returns the old value. */
   putItem(cell: Cell, field: Scalar, value: Scalar | undefined): Scalar | undefined {
     const key = this.key.open(cell)
     let large = this.largeOf(key)
@@ -115,7 +118,7 @@ export class Values {
     return before
   }
 
-  /** The key must have a hash. Returns the old expiry. */
+  /** Sets or removes the expiry of a field of the key's hash, which must exist. Returns the old expiry. */
   putFieldExpiry(cell: Cell, field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
     const hash = this.collectionOf(this.key.open(cell)) as Collection | SmallCollection
     const large = hash instanceof SmallCollection ? this.#grow(cell, hash) : hash
@@ -144,7 +147,9 @@ export class Values {
     return large
   }
 
-  /** Call it after a change of the collection of a key. */
+  /**
+   * Updates a key's cell after a change of its large collection, or converts the collection to the small form if it has shrunk.
+   */
   settle(cell: Cell, large: Collection, hasRemoved: boolean): void {
     if (hasRemoved && this.#isShrunk(large)) this.#shrink(cell, large)
     else this.#noteTotals(cell, large)
