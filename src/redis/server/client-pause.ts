@@ -10,7 +10,7 @@ import type { Replies, Request } from './requests/index.ts'
 const notRun: Reply = { error: 'ERR The connection has ended during CLIENT PAUSE. Nothing was changed.' }
 const noWrites = /^#!lua[^\n]*[=,]no-writes/
 
-/** Whether CLIENT PAUSE WRITE holds it back. A script counts as a write unless it declares otherwise. */
+/** Whether CLIENT PAUSE WRITE holds the request back. A script counts as a write unless it declares otherwise. */
 export function isPausedWrite({ server }: Client, { command, subcommand, args }: Request): boolean {
   if (command.kind !== 'script') {
     const isPop = command.kind === 'blocking' && command.access !== 'read'
@@ -36,12 +36,12 @@ export async function waitForPause(
   if (pause.mode !== undefined) await pause.wait(client.gone)
   status.isPaused = false
   if (!client.hasLeft) return server.turns.run(() => run(false))
-  // This request may belong to a transaction, whose rest must not run without it when the pause ends.
+  // The connection ends, because this request may belong to a transaction, whose rest must not run without it.
   client.isEnding = true
   return [notRun]
 }
 
-/** Asks the leader for the flags of the functions and scripts that this node does not know. */
+/** Whether all requests turn out only to read. It asks the leader for the flags of functions and scripts that this node lacks. */
 async function areReads(client: Client, requests: readonly Request[]): Promise<boolean> {
   const { consistent, scripts } = client.server
   for (const { command, args } of requests.filter((request) => isPausedWrite(client, request))) {

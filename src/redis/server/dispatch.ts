@@ -46,14 +46,14 @@ function startAsWriter(call: Call, batch: Batch, watch: Watch | undefined): Work
   return call.client.server.tracking.asWriter(call, () => startUntracked(call, batch, watch))
 }
 
-/** The same, without telling client-side caching whose writes they are. */
+/** Like `startBatch`, but does not tell client-side caching which client makes the writes. */
 export function startUntracked(call: Call, batch: Batch, watch: Watch | undefined): Work {
   return batch.isTransaction
     ? runTransaction(call, batch.requests, watch)
     : startRequest(call, batch, 'toplevel')
 }
 
-/** Blocked clients get what a batch has added before the next batch can take it. */
+/** Serves the blocked clients after `work`, so that they get what a batch has added before the next batch can take it. */
 export function thenUnblock(engine: Engine, work: Work): Work {
   return isSteps(work) || engine.blocking.isDue ? unblockAfter(engine, work) : work
 }
@@ -110,7 +110,7 @@ function inOwnList(reply: Reply): Replies {
 
 function runsOnKeyspace(request: Request, context: Context): boolean {
   const { command, args } = request
-  // A script cannot wait, neither in XREAD nor for other nodes.
+  // In a script, every data command runs directly: a script cannot wait, neither in XREAD nor for other nodes.
   if (context === 'lua') return command.data !== undefined
   // Only MEMORY USAGE is about a key.
   if (command.name === 'MEMORY' && args.length > 1) return request.subcommand?.name === 'memory|usage'
@@ -145,7 +145,7 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
   let bytesLeft = replyBytesMax
   showToMonitors(call, ['multi'])
   for (const request of requests) {
-    // A short request such as RENAME can add a long string to the log.
+    // The limit is checked by what was written, because a short request such as RENAME can add a long string to the log.
     const mayWrite = request.command.access !== 'read' && request.command.kind !== 'session'
     const isFull = mayWrite && server.isTooMuch(call.engine.writtenBytes() - writtenBefore)
     const refusal = login.refusalOf(request) ?? (isFull ? holdsTooMuch : undefined)
@@ -161,7 +161,7 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
   return all.every(isReady) ? [joined(all)] : Promise.all(all).then((ready) => [joined(ready)])
 }
 
-/** `flat` takes ten times as long. */
+/** Concatenates lists of replies. `flat` takes ten times as long. */
 function joined(all: readonly (readonly Reply[])[]): readonly Reply[] {
   const flat: Reply[] = []
   for (const replies of all) for (const reply of replies) flat.push(reply)

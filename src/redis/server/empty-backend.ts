@@ -3,7 +3,7 @@ import type { Backend, Peers } from './requests/index.ts'
 
 const nothing = (): void => undefined
 
-/** For a server without an always-writable database. */
+/** Returns a backend for a server without an always-writable database. */
 export function emptyBackend(broadcast: Peers['broadcast'] = nothing): Backend {
   return {
     database: {

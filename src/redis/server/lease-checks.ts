@@ -9,7 +9,10 @@ import type { Request } from './requests/index.ts'
 
 const retryMs = 250
 
-/** Writes, administration and linearizable reads need it. Reads that may be stale may also have stale permissions. */
+/**
+ * Whether a request needs the access lease: writes, administration and linearizable reads do. A read that may return stale data
+ * may also use stale permissions.
+ */
 export function needsLease(client: Client, request: Request): boolean {
   const { kind } = request.command
   const usesData = kind === 'data' || kind === 'blocking' || kind === 'script'
@@ -33,7 +36,7 @@ export class DelayedWakeUp {
     this.#wakeAll = wakeAll
   }
 
-  /** False: the caller may wake clients now. */
+  /** Returns true if the wake-up is delayed; `wakeAll` is then called later. False: the caller may wake clients now. */
   delays(): boolean {
     const lease = this.#lease
     if (lease === undefined || lease.isHeld()) return false

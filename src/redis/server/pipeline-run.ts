@@ -30,18 +30,18 @@ export interface PipelineCall {
   readonly databaseNumber: number
   readonly batches: readonly Batch[]
   readonly form: ReplyForm | undefined
-  /** The WATCH requests of the client that still count. */
+  /** The number of the client's WATCH requests that are still in force. */
   readonly watchCount: number
 }
 
 /** Where a pipeline runs. */
 export interface PipelinePlace {
   readonly engine: Engine
-  /** Those of the client on that engine. */
+  /** The keys that the client watches on that engine. */
   readonly watched: WatchedKeys
-  /** Default: the client itself. */
+  /** Who waits for a blocked request. The default is the client itself. */
   readonly waiter?: Waiter | undefined
-  /** It is called between batches, and ends the run if it returns false. */
+  /** Called between batches. The run ends if it returns false. */
   goesOn(): boolean
 }
 
@@ -94,7 +94,7 @@ export class PipelineRun {
     return undefined
   }
 
-  /** Whether it is a data command, and nothing has to happen before it. Nearly all are. */
+  /** Whether the request is a data command that needs no eviction or tracking before it runs. Nearly all requests are. */
   #isPlain({ command }: Request): boolean {
     if (command.kind !== 'data' || command.subcommands !== undefined) return false
     const { client } = this.#call
@@ -166,7 +166,10 @@ export class PipelineRun {
     return afterSteps<void, Replies>(this.#evictionBefore(batch)?.evict(), () => this.#start(batch, false))
   }
 
-  /** The counts of the watches differ if another leader has taken one, and then changes may have gone unnoticed. */
+  /**
+   * Starts a batch. A transaction fails if this node has not seen all its WATCH requests: another leader has taken one, so
+   * changes may have gone unnoticed.
+   */
   #start(batch: Batch, hasRoom: boolean): Work {
     const { watched } = this.#place
     if (batch.isTransaction) {
@@ -177,7 +180,7 @@ export class PipelineRun {
     return shortage === undefined ? startBatch(this.#call, batch, watched.watch) : [shortage]
   }
 
-  /** It first drops those that the client has ended. */
+  /** Whether this node has all watches of the client. Watches that the client has ended are dropped first. */
   #hasAllWatches(): boolean {
     const { watched } = this.#place
     const { watchCount } = this.#pipeline

@@ -5,16 +5,16 @@ import type { RedisAccess } from './access/index.ts'
 import type { Client, Sentinel } from './clients/index.ts'
 import { noLogin, type Replies, type Request } from './requests/index.ts'
 
-/** They work as at the other ports. */
+/** The commands that work here as at the other ports. */
 const ordinary: ReadonlySet<string> = new Set([
   ...['auth', 'hello', 'ping', 'echo', 'quit', 'reset', 'info', 'role'],
   ...['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'],
   ...['client|id', 'client|info', 'client|getname', 'client|setname', 'client|setinfo'],
 ])
-/** An error shows so much of a name. */
+/** An error message shows at most this many bytes of a command's name. */
 const shownSizeMax = 128
 
-/** Undefined if the session runs the request as at any port. */
+/** Returns the replies to a request at the Sentinel port, or undefined if the session should run it as at any other port. */
 export function runAtSentinel(sentinel: Sentinel, client: Client, request: Request): Replies | undefined {
   const { args, command, subcommand } = request
   if (ordinary.has(subcommand?.name ?? command.lowerName)) return undefined
@@ -31,7 +31,10 @@ export function runAtSentinel(sentinel: Sentinel, client: Client, request: Reque
   return view instanceof Promise ? view.then(replyTo) : replyTo(view)
 }
 
-/** Every user may run all commands here. No request needs the access lease, so a node without a majority can say so. */
+/**
+ * Returns the access control of the Sentinel port, where every user may run all commands. No request needs the access lease, so a
+ * node without a majority can still report that.
+ */
 export function accessAtSentinel(
   { control, authenticator, onChange }: RedisAccess,
   needsLogin: boolean,

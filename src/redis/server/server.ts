@@ -59,13 +59,13 @@ export interface RedisServerOptions extends AdministrationOptions {
   readonly logger?: Logger
   /** The SHA-1 of a byte string, in lowercase hexadecimal. */
   readonly sha1: (bytes: string) => string
-  /** Default: there are no users, and all requests are allowed. */
+  /** The users and their permissions. Without them, all requests are allowed. */
   readonly access?: RedisAccess
-  /** A quick reading of the memory of the process. It ends a script that takes too much. */
+  /** Returns a quick reading of the process's memory, by which a script that takes too much is ended. */
   readonly memoryUse?: () => MemoryUse
-  /** The CPU time of the process. It ends a script whose work no step counts. */
+  /** Returns the CPU time of the process, by which a script is ended whose work is not counted in steps. */
   readonly cpuMs?: () => number
-  /** The election timeout of the cluster: a script is ended before it. */
+  /** The election timeout of the cluster. A script is ended before it has run that long. */
   readonly electionMs?: number
   /** The memory of the whole process, for INFO. */
   readonly memory?: ServerState['memory']
@@ -73,24 +73,24 @@ export interface RedisServerOptions extends AdministrationOptions {
   readonly heldBytesMax?: number
   /** Where MIGRATE may connect. Default: nowhere. */
   readonly targetRule?: TargetRule
-  /** Makes it the server of the Sentinel port. */
+  /** If set, this is the server of the Sentinel port. */
   readonly sentinel?: ServerState['sentinel']
-  /** Default: it always calls itself a master. */
+  /** See `ServerState.followed`. By default, the server always calls itself a master. */
   readonly followed?: ServerState['followed']
 }
 
-/** A batch for the client of any node. That node has checked the login. */
+/** A batch that a node has forwarded for one of its clients. That node has checked the login. */
 export interface ForwardedRequests {
   readonly requests: readonly Request[]
   readonly isTransaction: boolean
   readonly user: string | undefined
   readonly watchedKeys?: readonly string[]
-  /** Whether one of them has changed since the client's WATCH. Then nothing runs. */
+  /** Whether a watched key has changed since the client's WATCH. Then nothing runs. */
   readonly isWatchBroken?: () => boolean
 }
 
 const heldBytesMaxDefault = 256 * 1024 * 1024
-/** A longer count of the keys ends in later turns. */
+/** How long `keyCount` counts at once. A longer count is finished in later turns. */
 const countMsMax = 5
 const expiryMs = 100
 const stepsPerClockRead = 64
@@ -109,14 +109,14 @@ export class RedisServer {
   readonly scripts: Scripts
   readonly #clients = new Set<Client>()
   readonly #listener: ClientListener<ClientConnection>
-  /** What all clients share. It exists before `open`, because this node may lead for the clients of others by then. */
+  /** The state that all clients share. It exists before `open`, because this node may lead for other nodes' clients by then. */
   readonly #server: { -readonly [Name in keyof ServerState]: ServerState[Name] }
-  /** Undefined until `open`. */
+  /** The always-writable database and its stores. Undefined until `open`. */
   #data:
     | { readonly server: ServerState; readonly storage: Storage; readonly storeFor: StoreFactory }
     | undefined
   #shared: SharedChannels | undefined
-  /** That of the consistent databases is of the last term in which this node has led. */
+  /** The publisher of each mode. The consistent one belongs to the last term in which this node was the leader. */
   readonly #publishers: { alwaysWritable?: Publisher; consistent?: Publisher } = {}
   #expiryTimer: Timer | undefined
   #isStopped = false
@@ -231,7 +231,7 @@ export class RedisServer {
   }
 
   #version(): string {
-    // Sentinel names the leader of the consistent databases.
+    // The Sentinel port reports the version of the consistent databases, because it sends clients to their leader.
     const isConsistent =
       this.#options.sentinel !== undefined || this.#server.consistent?.isConsistent(0) === true
     return isConsistent ? redisVersions.consistent : redisVersions.alwaysWritable
@@ -254,7 +254,9 @@ export class RedisServer {
     return typeof count === 'number' ? count : 0
   }
 
-  /** Returns the function that ends them. */
+  /**
+   * Called when work with steps begins: opens a storage transaction, and tells the budget. Returns the function that ends both.
+   */
   #beginSteps(): () => void {
     const release = this.#data?.storage.hold() ?? nothing
     const watch = this.#budget.watchWork?.()
@@ -279,7 +281,10 @@ export class RedisServer {
     this.#isEvicting = false
   }
 
-  /** Requests drive the expiry in the always-writable database. Clients that wait to hear of it may send none. */
+  /**
+   * Runs the expiry of the always-writable database on a timer while clients wait to hear of expired keys. Otherwise only
+   * requests drive that expiry, and such clients may send none.
+   */
   #expireSoon(): void {
     const isAwaited = this.#publishers.alwaysWritable?.classes.has('x') || this.tracking.table.readerCount > 0
     if (!isAwaited || this.#isStopped) return
@@ -314,7 +319,7 @@ export class RedisServer {
     const wake = (key: string | undefined): void => {
       const wasDue = blocking.isDue
       blocking.changed(0, key)
-      // Replication changes keys too, and no executor serves the blocked clients then.
+      // The blocked clients are served here, because replication changes keys too, and no executor runs then.
       if (blocking.isDue && !wasDue)
         void Promise.resolve().then(() =>
           blocking.isDue ? this.#turns.run(() => blocking.serve()) : undefined,
@@ -336,17 +341,20 @@ export class RedisServer {
     })
   }
 
-  /** A client without a connection here: of another node, which has checked the login, or of this node itself. */
+  /**
+   * Returns a proxy client: a client without a connection here. It acts for a client of another node, which has checked the
+   * login, or for this node itself.
+   */
   proxyClient(id: number, remote: string, login: Login): Client {
     return new Client(this.#server, { id, remote, push: nothing, close: nothing, measure: () => true }, login)
   }
 
-  /** The identity of a client of another node, which has checked the login. A node itself may do everything. */
+  /** Returns the identity of a client of another node, which has checked the login. With `isInternal`, everything is allowed. */
   loginOf(user: string | undefined, isInternal = false): Login {
     return Login.forwarded(isInternal ? undefined : this.#options.access, user)
   }
 
-  /** The caller reports changed keys to the engine. */
+  /** Returns an engine on these databases. The caller must report changed keys to the engine's `changed`. */
   engineOn(
     backend: Omit<ConsistentBackend, 'announce'> &
       Partial<ConsistentBackend & Pick<Engine, 'writtenBytes' | 'slotKeys'>>,
@@ -389,7 +397,7 @@ export class RedisServer {
     }
   }
 
-  /** It has an id of its own, because the leader keeps watches by id. */
+  /** Opens a further session for a client. It has an id of its own, because the leader keeps watches by client id. */
   #openSideSession({ link: { remote }, login, databaseNumber, name }: Client): SideSession {
     const { storeFor } = present(this.#data, 'the data is open')
     const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), remote, login)
@@ -399,14 +407,17 @@ export class RedisServer {
     return new Session(client, storeFor(new Executor(client)))
   }
 
-  /** `user` has proved who it is. The data must be open. */
+  /** Opens a session for the web console, which has authenticated `user`. The data must be open. */
   visit(user: string | undefined): Visit {
     const { storage, storeFor } = present(this.#data, 'the data is open')
     const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), '', this.loginOf(user))
     return new Visit(new Session(client, storeFor(new Executor(client))), storage)
   }
 
-  /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */
+  /**
+   * Runs a forwarded batch in a session of its own, with the permissions of its user.
+   * Send the reply only when the data is durable.
+   */
   async runForwarded(forwarded: ForwardedRequests, storeFor: StoreFactory): Promise<Reply> {
     const { user, requests, isTransaction, watchedKeys = [], isWatchBroken } = forwarded
     const client = this.proxyClient(0, '', this.loginOf(user))
@@ -417,7 +428,7 @@ export class RedisServer {
       ? [Request.derived(['MULTI']), ...requests, Request.derived(['EXEC'])]
       : requests
     try {
-      // EXEC may still wait after `isWatchBroken`, so the session needs a watch of its own.
+      // EXEC may still wait after `isWatchBroken` was asked, so this session needs a watch of its own to see later changes.
       if (watchedKeys.length > 0) await this.#turns.run(() => store.watch(watchedKeys))
       let replies: Replies = []
       for (const [at, request] of all.entries()) {
@@ -445,13 +456,16 @@ export class RedisServer {
     void this.#turns.run(() => endMovedSubscriptions(this.#clients, hasMoved))
   }
 
-  /** This node has missed messages. A lost connection is how clients of Redis learn that. */
+  /**
+   * Closes the subscribers of the consistent databases after this node has missed messages. Redis clients learn of a gap only by
+   * losing their connection.
+   */
   dropConsistentSubscribers(): void {
     for (const client of [...this.#clients])
       if (client.isConsistent && client.subscriptions.count > 0) client.link.close()
   }
 
-  /** `network` is for this address alone. Errors: `address-in-use`, `address-invalid`. */
+  /** Accepts clients at an address, which may have a `network` of its own. Errors: `address-in-use`, `address-invalid`. */
   async listen(address: Address, network: Network = this.#options.network): Promise<Listener> {
     let local = ''
     const listener = await this.#listener.listen<Connection>({

@@ -19,8 +19,8 @@ export class Visit {
   }
 
   /**
-   * One reply for each request, unless the visit has ended meanwhile. Call it only after the previous call has settled. It may
-   * reject with a QuorateError.
+   * Returns one reply for each request, or fewer if the visit has ended meanwhile. Call it only after the previous call has
+   * settled. It may reject with a QuorateError.
    */
   async run(databaseNumber: number, requests: readonly (readonly string[])[]): Promise<readonly Reply[]> {
     const session = this.#session

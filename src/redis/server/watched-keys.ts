@@ -5,9 +5,9 @@ import { ok, type Replies, type Turns } from './requests/index.ts'
 
 /** The keys that a client watches on one engine. */
 export class WatchedKeys {
-  /** Undefined while there are none. */
+  /** The watch on these keys. Undefined while there are none. */
   watch: Watch | undefined
-  /** The WATCH requests that have named them. */
+  /** The number of WATCH requests that have named the keys. */
   requestCount = 0
   readonly #turns: Turns
 

@@ -40,13 +40,13 @@ export interface RedisAccess {
   readonly authenticator: Pick<Authenticator, 'verifyPassword' | 'hashForRedis' | 'provider'>
   /** Calls `listener` after each change of users or permissions. Returns a function that ends the calls. */
   readonly onChange?: ((listener: () => void) => () => void) | undefined
-  /** A login is enough for every request. */
+  /** If true, a client that has logged in may make every request. */
   readonly allowsAll?: boolean
-  /** Default: this node is the only one. */
+  /** This node's access lease. Without one, the node is taken to be the only one. */
   readonly lease?: AccessLease | undefined
-  /** The program that embeds this node. No change of users concerns it, so it needs no lease. */
+  /** The user of the program that embeds this node. No change of users concerns that program, so it needs no lease. */
   readonly programUser?: string
-  /** Undefined on a data member, which has only a copy of the users. */
+  /** Changes the users. Undefined on a data member, which has only a copy of them. */
   readonly writer?: AccessWriter | undefined
 }
 
@@ -65,19 +65,19 @@ interface AccessWriter {
 
 type Refusal = { readonly error: string }
 
-/** A login holds while its user is on, and still has what is named here. */
+/** What a client has proved at its login. The login holds while the user is on, and still has the credentials named here. */
 interface Proof {
   readonly name: string
   readonly credentials?: Credentials | undefined
   readonly hashes?: readonly string[] | undefined
   readonly isNopass?: boolean | undefined
-  /** For the token of a provider. */
+  /** Set for a login with the token of an identity provider. */
   readonly token?: { readonly provider: ProviderTokens; readonly text: string }
 }
 
 /** Clients that send only a password mean this user. */
 const defaultUser = 'default'
-/** So do those that send none, if it needs none. */
+/** A client that has not logged in is the default user too, if that user needs no password. */
 const anonymous: Proof = { name: defaultUser, isNopass: true }
 const searchedNeedsMax = 512
 const wrongPassword: Reply = { error: 'WRONGPASS invalid username-password pair or user is disabled.' }
@@ -100,7 +100,7 @@ export class Login {
     this.#certificateName = certificateName
   }
 
-  /** The identity of a client whose own node has checked the login. It expires with any of the present passwords. */
+  /** Returns the login of a client whose own node has checked it. It expires when the user loses any of its current passwords. */
   static forwarded(access: RedisAccess | undefined, name: string | undefined): Login {
     const login = new Login(access, name)
     if (name === undefined) return login
@@ -115,7 +115,10 @@ export class Login {
     return login
   }
 
-  /** Undefined without a login. A login ends with its token or password, and when its user is deleted or switched off. */
+  /**
+   * The client's user, or undefined without a login.
+   * A login ends with its token or password, and when its user is deleted or switched off.
+   */
   get user(): string | undefined {
     const control = this.access?.control
     const proof = this.#proved
@@ -133,7 +136,7 @@ export class Login {
     return this.access?.control.changeCount ?? 0
   }
 
-  /** Whether the permissions at this node may decide about the requests that have arrived. */
+  /** Whether this node holds the access lease, so that its permissions are recent enough for the requests that have arrived. */
   hasLease(): boolean {
     const { access } = this
     if (access?.lease === undefined) return true
@@ -141,27 +144,27 @@ export class Login {
     return isProgram || access.lease.isHeld()
   }
 
-  /** Resolves when they may, or with the error for the client. */
+  /** Resolves when this node holds the access lease, or with the error for the client if it cannot get it. */
   awaitLease(): Promise<Refusal | undefined> {
     return refusalAfter(this.access?.lease?.renewed())
   }
 
-  /** The name as Redis shows it. */
+  /** The user's name as Redis shows it. */
   get shownUser(): string {
     return latin1FromBytes(utf8Encode(this.user ?? defaultUser))
   }
 
-  /** False: every request is allowed. */
+  /** Whether access control is on. If not, every request is allowed. */
   get isChecked(): boolean {
     return this.access?.control.isEnabled === true
   }
 
-  /** The client must log in before it can do anything. */
+  /** Whether the client must log in before it can do anything. */
   get isMissing(): boolean {
     return this.isChecked && this.user === undefined
   }
 
-  /** The client had logged in, and that login no longer holds. */
+  /** Whether the client had logged in, and that login no longer holds. */
   get hasExpired(): boolean {
     return this.#proved !== undefined && this.isMissing
   }
@@ -172,19 +175,19 @@ export class Login {
     return control?.isEnabled !== true || (user !== undefined && control.isRoot(user))
   }
 
-  /** Whether the client may run a command or subcommand that needs the role root, unless a rule allows it. */
+  /** Whether the client may run an administrative command or subcommand, which needs the role root or a rule that allows it. */
   mayAdminister(name: string): boolean {
     const { user } = this
     const control = this.access?.control
     return control?.isEnabled !== true || (user !== undefined && mayAdminister(control, user, name))
   }
 
-  /** Resolves with the error, or undefined on success. Passwords are verified one at a time, in some milliseconds each. */
+  /** Logs in, and resolves with the error or undefined. Passwords are verified one at a time, in some milliseconds each. */
   async prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
     const { accessCount } = this
     const refusal = await this.#prove(name, sentPassword)
     if (refusal === undefined) return undefined
-    // Clients take WRONGPASS as final, and this node may lack a new user or password.
+    // This node may not know a new user or password yet, and clients take WRONGPASS as final. So it catches up before it refuses.
     const unconfirmed = await refusalAfter(this.access?.lease?.confirmed())
     return unconfirmed ?? (this.accessCount === accessCount ? refusal : await this.#prove(name, sentPassword))
   }
@@ -198,7 +201,7 @@ export class Login {
     const found = user === memberUser ? undefined : this.access?.control.user(user)
     if (found === undefined && this.access?.control.isEnabled !== true) {
       if (name === undefined) return noPassword
-      // As in a Redis without passwords.
+      // As in a Redis without passwords, the default user accepts any password.
       return user === defaultUser ? undefined : wrongPassword
     }
     try {
@@ -212,7 +215,7 @@ export class Login {
     }
   }
 
-  /** Calls `ended` when the token of this login ends. Undefined if it has none. */
+  /** Calls `ended` when the token of this login ends. Returns the timer for that, or undefined if the login has no token. */
   watchToken(time: Pick<Time, 'startTimer'>, ended: () => void): Timer | undefined {
     const token = this.#proved?.token
     return token && watchToken(token.provider, token.text, time, ended)
@@ -227,7 +230,7 @@ export class Login {
     return finish(this.check(request))
   }
 
-  /** The same, in steps where there can be many keys. */
+  /** Like `refusalOf`, but with steps, because a request can have many keys. */
   check(request: Request, findNeeds?: typeof needsOf): Refusal | undefined | Steps<Refusal | undefined> {
     const control = this.access?.control
     if (control?.isEnabled !== true) return undefined
@@ -238,7 +241,7 @@ export class Login {
     if (this.access?.allowsAll === true) return undefined
     const hasRules = control.user(user)?.redis !== undefined
     if (!hasRules && control.isRoot(user)) return undefined
-    // The server refuses it anyway. Libraries that try a new command expect that error.
+    // An unknown command fails anyway, and libraries that try a new command expect that error rather than NOPERM.
     if (kind === 'unknown') return hasRules ? undefined : notAllowed((request.args[0] ?? '').toLowerCase())
     return afterSteps(denialOf(control, user, request, findNeeds), refusalFor)
   }
@@ -264,14 +267,14 @@ export class Login {
       this.#proved = proof
       return undefined
     } catch (error) {
-      // Clients take WRONGPASS as final.
+      // The provider's keys are not known yet, so the error is not WRONGPASS, which clients take as final.
       if (isQuorateError(error, 'auth-keys-missing')) return { error: `TRYAGAIN ${error.message}` }
       if (!isQuorateError(error, 'auth-token-invalid')) throw error
       return { error: `WRONGPASS ${error.message}` }
     }
   }
 
-  /** Undefined for a wrong password. Error: `overloaded`. */
+  /** Checks a password. Resolves with the proof, or undefined if the password is wrong. Error: `overloaded`. */
   async #proofOf(name: string, user: UserEntry | undefined, sent: Uint8Array): Promise<Proof | undefined> {
     const { authenticator } = present(this.access, 'there are users')
     const { credentials, redis } = user ?? {}

@@ -9,7 +9,10 @@ export interface Need extends NameUse {
   readonly kinds: readonly AccessKind[]
 }
 
-/** `nothing`: not even a login. `root`: the role root, which is the default for a command without a rule. */
+/**
+ * Returns the keys and channels that a request needs permissions for. `nothing`: it needs not even a login. `root`: it needs the
+ * role root, which is the default for a command that states no needs.
+ */
 export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
   const { facts, flags, data } = request.command
   if (flags.has('noLogin')) return 'nothing'
@@ -38,14 +41,14 @@ export function keyNeedsOf(request: Request): Iterable<Need> {
   ])
 }
 
-/** For a role, a pattern needs all keys with its literal prefix. */
+/** Returns the keys that a role must grant for a need. For a pattern, these are all keys with its literal prefix. */
 export function intervalOfNeed({ name, isPattern }: Need): KeyInterval {
   return isPattern
     ? prefixInterval(literalPrefixOf(name))
     : { key: bytesFromLatin1(name), rangeEnd: new Uint8Array(0) }
 }
 
-/** Lazy, because a request can name a million keys. */
+/** Yields the needs of all items lazily, because a request can name a million keys. */
 function* needsFor<Item>(
   items: readonly Item[],
   of: (item: Item, at: number) => Iterable<Need>,

@@ -10,10 +10,10 @@ type Users = Pick<AccessControl, 'user' | 'isRoot' | 'checkInterval'>
 /** What a request may not use: a command by its name, or a key or channel. */
 export type Denial = string | Need
 
-/** An entry lasts until the next change of users. */
+/** Caches the compiled selectors of each user. An entry lasts until the next change of users. */
 const compiled = new WeakMap<RedisRules['selectors'], readonly Selector[]>()
 
-/** Undefined if a selector allows all of the request. There is a step for each key. */
+/** Returns what the request may not use, or undefined if one selector allows all of it. There is a step for each key. */
 export function* denialOf(
   users: Users,
   user: string,
@@ -36,7 +36,7 @@ export function* denialOf(
   return denial
 }
 
-/** Whether the user may run a command or subcommand that needs the role root, unless a rule allows it. */
+/** Whether the user may run an administrative command or subcommand, which needs the role root or a rule that allows it. */
 export function mayAdminister(users: Users, user: string, name: string): boolean {
   const grants = selectorsOf(users, user).map((selector) => selector.grantOf(name))
   if (users.isRoot(user)) return grants.some((grant) => grant !== 'none')
@@ -60,7 +60,7 @@ function* firstUnmet(needs: Iterable<Need>, isMet: (need: Need) => boolean): Ste
   return undefined
 }
 
-/** Whether the roles of the user cover it. */
+/** Whether the roles of the user cover the need. */
 function isGranted(users: Users, user: string, need: Need): boolean {
   if (users.user(user)?.roles.length === 0) return false
   try {

@@ -3,7 +3,7 @@ import type { Reply } from '../../codec/index.ts'
 import type { Batch, Request } from '../requests/index.ts'
 import type { Client } from './client.ts'
 
-/** It stands for the replies of dropped writes. No client reads it, because their connection is closed. */
+/** The placeholder for the reply to a dropped write. No client reads it, because the connection is closed. */
 export const abandoned: Reply = {
   error: 'ERR The connection has ended while this request was delayed. Nothing was changed.',
 }
@@ -16,13 +16,13 @@ function mayWrite({ command }: Request): boolean {
   return command.access !== 'read' && command.kind !== 'wait'
 }
 
-/** Whether the client's next write may start now. After a promise, ask again. */
+/** Whether the client's next write may start now. If the result is a promise, call again when it has resolved. */
 export function mayStartWrite({ guard, link }: Client, nowMs: number): boolean | Promise<void> {
   if (guard === undefined) return true
   const verdict = guard.check(nowMs)
   if (verdict === 'wait') return guard.inputRead()
-  // Libraries repeat a request on their next connection if it has no reply, but not after an error. ioredis still reads
-  // replies when it has closed its side for a failover.
+  // The connection is closed instead of sending an error: libraries repeat a request on their next connection if it has no reply,
+  // but not after an error. And ioredis still reads replies when it has closed its side for a failover.
   if (verdict !== 'start') link.close()
   return verdict === 'start'
 }

@@ -8,13 +8,13 @@ import { type Presence, type WaitingClient, WaitingClients } from './waiting-cli
 
 /** A client while its request is blocked. */
 export interface Waiter {
-  /** Aborts when it no longer waits. */
+  /** Aborts when the client no longer waits. */
   readonly gone: AbortSignal
-  /** Its node is out of reach, so an element that it pops would be lost. */
+  /** Whether the client's node is out of reach, so that an element that it pops would be lost. */
   isCutOff?(): boolean
-  /** Asked before it takes something. */
+  /** Whether the client is still connected. It is called before the client takes anything. */
   presence?(): Presence
-  /** It has got an element. This is called in the task that has popped it. */
+  /** Called when the client has got an element, in the task that has popped it. */
   served?(reply: Reply): void
 }
 
@@ -35,10 +35,10 @@ interface BlockingCall extends Database {
   }
 }
 
-/** By the id of its client, what ends a wait: with a reply, or as the timeout would. */
+/** For each blocked client's id, the function that ends its wait: with a reply, or with undefined as the timeout would. */
 export type Waits = Map<number, (reply: Reply | undefined) => void>
 
-/** The limit for all clients together. */
+/** The most keys on which all clients together can be blocked. */
 const blockedKeyCountMax = 100_000
 const pollMs = 250
 const wrongType: Reply = { error: 'WRONGTYPE Operation against a key holding the wrong kind of value' }
@@ -49,13 +49,13 @@ export class Blocking {
   readonly #time: Time
   readonly #databaseOf: (number: number) => Database
   readonly #waits: Waits
-  /** By database. */
+  /** The blocked clients of each database. */
   readonly #clients = new Map<number, WaitingClients>()
   /** The databases in which a key with blocked clients has changed. */
   readonly #changed = new Set<number>()
   /** The operations whose `poll` is due, with their databases. */
   readonly #polls = new Map<BlockingOperation, number>()
-  /** What the clients have written that `serve` is serving now. */
+  /** The bytes that the clients have written in the current call of `serve`. */
   #writtenBytes = 0
 
   constructor(time: Time, databaseOf: (number: number) => Database, waits: Waits) {
@@ -126,7 +126,10 @@ export class Blocking {
     }
   }
 
-  /** Serving a client can cost a roll call, which holds back writes. So a read first finds out whether that is worth it. */
+  /**
+   * Runs the polls that are due. Serving a client can cost a roll call, in which the leader asks other nodes whether their
+   * clients still wait, and holds back writes. So a read first finds out whether there is anything to take.
+   */
   *#runPolls(): Steps<void> {
     for (const [operation, number] of this.#polls) {
       this.#polls.delete(operation)
@@ -139,7 +142,7 @@ export class Blocking {
     }
   }
 
-  /** Returns the function that stops it. */
+  /** Starts to poll for a blocked operation. Returns the function that stops the polling. */
   #startPolling(
     operation: BlockingOperation,
     { client: { server, login }, engine, databaseNumber }: BlockingCall,
@@ -150,7 +153,7 @@ export class Blocking {
       // A leader calls `serve` at each tick, and replicates the effects.
       const isLeader = engine.announce !== undefined
       if (!isLeader && !login.hasLease()) {
-        // For the next poll.
+        // The lease is requested now, so that the next poll has it.
         void login.awaitLease()
         return
       }
@@ -194,7 +197,7 @@ export class Blocking {
     }
     const unblock = (reply: Reply | undefined): void => end(reply ?? operation.timeoutReply)
     const database = this.#databaseOf(databaseNumber)
-    // A chain of blocked moves writes one element again and again.
+    // Moves are limited like a transaction, because a chain of blocked moves can write one large element again and again.
     const isFull = ({ command }: Request): boolean =>
       command.name === 'LMOVE' && server.isTooMuch(this.#writtenBytes)
     const wrote = (bytes: number): void => {

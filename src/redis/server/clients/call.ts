@@ -6,7 +6,9 @@ import type { Database, Request } from '../requests/index.ts'
 import type { Waiter } from './blocking.ts'
 import type { Client, Engine } from './client.ts'
 
-/** A slow log with a lower threshold wants every command. */
+/**
+ * Only some commands are timed if the threshold of the slow log is at least this. A lower one needs the time of every command.
+ */
 export const sampledSlowMsMin = 1
 
 /**
@@ -18,10 +20,12 @@ export class Call implements Database {
   readonly engine: Engine
   /** Who waits if a request blocks. */
   readonly waiter: Waiter
-  /** Undefined if someone in this process reads the replies. */
+  /** The writer into which commands encode their replies. Undefined if code in this process reads the replies. */
   readonly out: ReplyWriter | undefined
   databaseNumber: number
-  /** Undefined if each command must be looked at, as for MONITOR. Otherwise only some quick ones are timed. */
+  /**
+   * Where quick commands are counted, of which only some are timed. Undefined if each command must be observed, as for MONITOR.
+   */
   readonly sampledIn: Activity | undefined
   readonly tracksLatency: boolean
   /** Gets the keys that are read, while a script of a client that tracks keys runs. */

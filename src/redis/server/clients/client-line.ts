@@ -1,6 +1,6 @@
 import type { Client } from './client.ts'
 
-/** Longer names are truncated. */
+/** CLIENT LIST shows at most this many bytes of a name. */
 const shownSizeMax = 1_024
 
 /** A line of CLIENT LIST. Libraries expect all fields of Redis 7.4, so those for buffers that do not exist here are 0. */

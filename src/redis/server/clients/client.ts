@@ -40,13 +40,19 @@ export interface Frozen {
 
 /** The consistent databases of a node. */
 export interface ConsistentDatabases {
-  /** Only for the server of the sharded database. */
+  /** Set only for the server of the sharded database. */
   readonly sharding?: Sharding
-  /** Whether the leader refuses writes for `maxmemory`. Only a node without a replica hears that. `isFull` asks again. */
+  /**
+   * Whether the leader refuses writes for `maxmemory`. `seemsFull` is the last report, which only a node without a replica gets.
+   * `isFull` asks the leader again.
+   */
   readonly leaderMemory?: { readonly seemsFull: boolean; isFull(): Promise<boolean> }
   isConsistent(databaseNumber: number): boolean
   storeFor(client: Client): ConsistentStore
-  /** Undefined if no client has used them. The caller closes the keys. It may reject with a QuorateError. */
+  /**
+   * Resolves with a frozen view of the databases, or undefined if no client has used them. The caller closes its `keys`. It may
+   * reject with a QuorateError.
+   */
   freeze(): Promise<Frozen | undefined>
   /** Runs requests for this node itself, with all permissions. With `isTransaction`, there is one reply, a list. */
   run?(
@@ -59,7 +65,7 @@ export interface ConsistentDatabases {
 /** This node's knowledge of the master. */
 export interface Sentinel {
   readonly view: SentinelView
-  /** The view of this moment. During an election, it is the one after it. */
+  /** Returns the current view. During an election, it waits and resolves with the view after it. */
   settled(): SentinelView | Promise<SentinelView>
 }
 
@@ -68,13 +74,13 @@ export interface Engine {
   databaseOf(number: number): Database
   watch(): Watch
   readonly peers: Peers
-  /** Hears of each change of a key. Without a key, the whole database has changed. */
+  /** Call it for each change of a key. Without a key, the whole database has changed. */
   changed(database: number, key: string | undefined): void
   /** Only a leader of consistent databases has these three. */
   readonly system: SystemKeys | undefined
   readonly announce: ConsistentBackend['announce'] | undefined
   readonly slotKeys: SlotKeys | undefined
-  /** What waits for the log of the consistent databases. It only rises during a task. */
+  /** Returns the bytes that wait for the log of the consistent databases. Within a task, the number never falls. */
   writtenBytes(): number
   readonly publisher: Publisher
   readonly blocking: Blocking
@@ -84,17 +90,17 @@ export interface Engine {
 export interface ServerState {
   /** The engine of what needs no leader: the always-writable database 0, and the commands about a connection. */
   readonly local: Engine
-  /** Whether this is more than one transaction may write. */
+  /** Whether this many bytes are more than one transaction may write. */
   isTooMuch(bytes: number): boolean
-  /** Undefined: there is only the always-writable database 0. */
+  /** The consistent databases. Undefined if there is only the always-writable database 0. */
   readonly consistent: ConsistentDatabases | undefined
-  /** Only for the server of the Sentinel port. */
+  /** Set only for the server of the Sentinel port. */
   readonly sentinel: Sentinel | undefined
-  /** The master, while this node is to call itself a replica. It accepts writes all the same. */
+  /** Returns the master if this node should present itself as a replica. The node accepts writes all the same. */
   followed(): Endpoint | undefined
   readonly admin: Administration
   readonly turns: Turns
-  /** For the pipeline that has its turn. */
+  /** The writer that all pipelines share. Only the pipeline that has its turn uses it. */
   readonly replyWriter: ReplyWriter
   readonly budget: NodeBudget
   readonly channels: Channels
@@ -103,7 +109,7 @@ export interface ServerState {
   readonly clients: ReadonlySet<Client>
   readonly counts: RedisCounts
   readonly startedMs: number
-  /** For MIGRATE. */
+  /** How MIGRATE connects to its targets. */
   readonly targets: TargetOptions
   openSideSession(client: Client): SideSession
   nowMs(): number
@@ -117,7 +123,7 @@ export interface ServerState {
   memory(): { readonly usedBytes: number; readonly residentBytes: number }
 }
 
-/** What answers requests before their turn. Undefined: the request must wait. */
+/** Answers requests before their turn, while a script runs. `replyTo` returns undefined if the request must wait. */
 export interface EarlyReplier {
   replyTo(client: Client, request: Request): Reply | undefined
 }
@@ -131,11 +137,11 @@ export interface Link {
   close(): void
   /** Accounts for the memory of the client now. Returns false if the connection is closed, perhaps for this reason. */
   measure(): boolean
-  /** Only a connection has it. */
+  /** Returns the state of the connection. A proxy client lacks this method and the next two. */
   describe?(): LinkDescription
-  /** Sends bytes as fast as the client reads them. If they fail, it closes. Only a connection has it. */
+  /** Sends bytes as fast as the client reads them. If `chunks` fails, the connection closes. */
   stream?(chunks: AsyncIterable<string>): Promise<void>
-  /** Replies to the requests that wait for their turn, as far as the script lets it. Only a connection has it. */
+  /** Replies to the requests that wait for their turn, as far as the script allows it. */
   replyDuring?(script: EarlyReplier): void
 }
 
@@ -155,7 +161,7 @@ export class Client implements Subscriber {
   readonly server: ServerState
   readonly link: Link
   readonly login: Login
-  /** Undefined unless it is a client of the sharded database. */
+  /** The routing of the sharded database. Undefined for a client of any other database. */
   readonly sharding: Sharding | undefined
   readonly connectedMs: number
   readonly subscriptions: Subscriptions
@@ -164,25 +170,25 @@ export class Client implements Subscriber {
   databaseNumber = 0
   /** After READONLY, reads of a consistent database may run on this node's replica. */
   isReadOnly = false
-  /** It tracks keys, and wants no invalidations for its own writes. */
+  /** Whether the client tracks keys with NOLOOP, and so wants no invalidations for its own writes. */
   isNoLoop = false
-  /** It tracks the keys that its scripts read. */
+  /** Whether the client tracks the keys that its scripts read. */
   tracksScripts = false
-  /** Its replies are read in this process, so they must not come `encoded`. */
+  /** Whether code in this process reads the client's replies, so that they must not be `encoded`. */
   isSideSession = false
-  /** It is the node itself, and needs no permission. */
+  /** Whether the client is the node itself, which needs no permission. */
   isInternal = false
-  /** In the sharded database it gets no redirects, and its commands without keys cover all slots. */
+  /** If true, the client gets no redirects in the sharded database, and its commands without keys cover all slots. */
   reachesAllSlots = false
   name = ''
   library = { name: '', version: '' }
   lastCommand: CommandInfo | undefined
-  /** The connection closes after the reply. */
+  /** If true, the connection closes after the reply. */
   isEnding = false
   hasLeft = false
-  /** Only the client of a connection has one. */
+  /** Decides whether a delayed write may still start. Only a client with a connection has one. */
   guard: WriteGuard | undefined
-  /** Made on first use: most clients never block. */
+  /** The source of `gone`. It is created on first use, because most clients never block. */
   #gone: AbortController | undefined
   #taskWithRoom = -1
 
@@ -196,7 +202,7 @@ export class Client implements Subscriber {
     this.subscriptions = new Subscriptions(server.channels, this)
   }
 
-  /** The selected database is a consistent one. */
+  /** Whether the selected database is a consistent one. */
   get isConsistent(): boolean {
     return this.server.consistent?.isConsistent(this.databaseNumber) === true
   }
@@ -221,7 +227,9 @@ export class Client implements Subscriber {
     return this.databaseNumber === systemDatabase ? undefined : limits.consistent
   }
 
-  /** The limit, if keys must be evicted before this request runs. A script cannot stop for that later. */
+  /**
+   * Returns the memory limit if keys must be evicted before this request runs. That includes scripts, which cannot evict later.
+   */
   evictionBefore({ command }: Request): MemoryLimit | undefined {
     const limit = command.access === 'write' || command.kind === 'script' ? this.memoryLimit : undefined
     if (limit === undefined || command.access === 'read') return undefined
@@ -236,7 +244,10 @@ export class Client implements Subscriber {
     return this.#nodeShortage() === undefined && limit?.hasRoom() !== false
   }
 
-  /** The budget reads the clock, so the writes of one task share its verdict if that is good. */
+  /**
+   * Returns the node's shortage of memory or disk space, if any. Asking the budget reads the clock, so a result of none is cached
+   * for the rest of the task.
+   */
   #nodeShortage(): ReturnType<NodeBudget['shortage']> {
     const { budget, turns } = this.server
     const shortage = turns.taskCount === this.#taskWithRoom ? undefined : budget.shortage('redis')
@@ -244,7 +255,7 @@ export class Client implements Subscriber {
     return shortage
   }
 
-  /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
+  /** Returns the error for a request that can add data, if disk space is short, or memory is short and nothing can be evicted. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
     const shortage = this.#nodeShortage()
     const limit = this.memoryLimit
@@ -261,7 +272,7 @@ export class Client implements Subscriber {
     return this.server.consistent?.leaderMemory?.seemsFull === true && this.isConsistent && mayGrow(args)
   }
 
-  /** Resolves with the error for such a request, if the leader has no room now. */
+  /** Asks the leader, and resolves with the OOM error if it has no room now. */
   async shortageAtLeader(): Promise<Reply | undefined> {
     return (await this.server.consistent?.leaderMemory?.isFull()) === true ? shortages.memory : undefined
   }

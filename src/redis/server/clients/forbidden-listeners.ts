@@ -2,8 +2,8 @@ import { type Steps, someInSteps } from '../../../base/util/index.ts'
 import type { Client } from './client.ts'
 
 /**
- * After a change of users: closes the connections that subscribe to a channel or monitor, and may no longer. They would otherwise
- * close in place of their next message, which the client would miss although it can log in again.
+ * Closes the connections that subscribe or monitor, and have lost the permission in a change of users. Otherwise such a
+ * connection would close only at its next message, which the client would miss even if it can log in again.
  */
 export function* closeForbiddenListeners(clients: Iterable<Client>): Steps<void> {
   for (const client of clients) {

@@ -13,7 +13,7 @@ export interface TargetOptions {
 
 const transferMsMax = 10 * 60_000
 const chunkBytes = 256 * 1024
-/** As in Redis. */
+/** The longest line that is accepted from the target, as in Redis. */
 const lineSizeMax = 1_024
 
 /** The connection of one MIGRATE to its target. Each wait is bounded, and after a failure nothing more is sent. */
@@ -38,7 +38,7 @@ export class Target {
     this.#endMs = options.time.monotonicMs() + transferMsMax
   }
 
-  /** Undefined after a failure. */
+  /** Resolves and checks a host with the `TargetRule`. The result is undefined after a failure. */
   resolve(host: string): Promise<Awaited<ReturnType<TargetRule>> | undefined> {
     return this.#within(this.#options.rule(host))
   }
@@ -59,7 +59,7 @@ export class Target {
     await this.#within(tryAll())
   }
 
-  /** The replies, each `+OK` or an error line. After a failure, only those that have arrived. */
+  /** Sends the requests, and resolves with their replies, each `+OK` or an error line. After a failure, some may be missing. */
   async exchange(requests: readonly (readonly string[])[]): Promise<readonly string[]> {
     this.#activity = 'writing to target instance'
     this.#replies = []

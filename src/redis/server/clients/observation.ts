@@ -12,16 +12,16 @@ import { describeClient } from './client-line.ts'
 
 export type Context = 'toplevel' | 'multi' | 'lua'
 
-/** Reading the clock costs a tenth of a GET, so only one in so many quick commands, or calls of a script, is timed. */
+/** Reading the clock costs a tenth of a GET, so only one in this many quick commands, or calls of a script, is timed. */
 const callsPerTiming = 16
 const untimed = -1
-/** ACL LOG copies so much of a key or a user name. A slice would keep the whole input in memory. */
+/** ACL LOG copies at most this many bytes of a key or a user name. A slice would keep the whole input in memory. */
 const deniedSizeMax = 256
 
 /** A client with the database in which its command runs. */
 type Place = Pick<Call, 'client' | 'databaseNumber'>
 
-/** Call it right before a command runs, and pass the result to `ended`. */
+/** Returns the start time, or `untimed`. Call it right before a command runs, and pass the result to `ended`. */
 export function beginning(place: Place, request: Request, context: Context): number {
   return isRecorded(place.client, request)
     ? begin(place, request, context, statisticsOf(place.client, request))
@@ -64,7 +64,7 @@ function runObserved(
   return counted(call.client, request, beganMs, call.start(request, out))
 }
 
-/** True only for a reply that is no error. It tells the usual ones without a look inside. */
+/** Whether `work` is certainly a finished reply and no error. It recognizes only the usual replies, by their type or identity. */
 function isPlain(work: Reply | Steps<Reply>): work is Reply {
   return typeof work !== 'object' || work === joinedWithNext || work === ok || work === null
 }
@@ -80,7 +80,7 @@ function counted(
   return work
 }
 
-/** A command with steps is always timed, if need be without its first step. */
+/** Records a command when its steps end. It is always timed; if it began untimed, the time of its first step is missing. */
 function* countAfter(client: Client, request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
   const sinceMs = beganMs === untimed ? client.server.admin.options.time.monotonicMs() : beganMs
   const reply = yield* steps
@@ -130,7 +130,7 @@ function noteDuration(client: Client, request: Request, beganMs: number): number
   const nowMs = admin.options.time.monotonicMs()
   const durationMs = nowMs - beganMs
   admin.sample(nowMs)
-  // The commands of a transaction have their own entries.
+  // EXEC gets no entry, because the commands of a transaction have their own.
   if (durationMs >= slowMs && request.command.name !== 'EXEC')
     admin.activity.addSlow({
       args: request.args,
@@ -146,7 +146,7 @@ function noteDuration(client: Client, request: Request, beganMs: number): number
   return durationMs
 }
 
-/** A monitor does not see its own commands. */
+/** Shows a command to the monitors, unless its client is itself a monitor, or it runs on the system database. */
 export function showToMonitors(
   { client, databaseNumber }: Place,
   args: readonly string[],
@@ -182,7 +182,7 @@ function noteFailure(client: Client, request: Request, reply: Reply | undefined)
   if (reply === undefined || !isError(reply)) return
   const { args, command, subcommand } = request
   statisticsOf(client, request).failed++
-  // An aborted transaction runs nowhere.
+  // An aborted transaction runs nowhere, so its MULTI and EXEC are shown here.
   if (command.name === 'EXEC' && reply.error.startsWith('EXECABORT'))
     for (const name of ['multi', 'exec']) showToMonitors(placeOf(client), [name])
   if (subcommand !== undefined && reply.error.startsWith('NOPERM'))
@@ -210,13 +210,16 @@ function deny(client: Client, denial: Omit<NewDenial, 'clientInfo'>): void {
   })
 }
 
-/** As in Redis, administrative commands are left out. A transaction shows MULTI and EXEC where it runs. */
+/**
+ * Whether MONITOR shows the request. As in Redis, it omits administrative commands.
+ * MULTI and EXEC are shown by the transaction, where it runs.
+ */
 function isMonitored(request: Request): boolean {
   const name = request.fullName
   return request.problem === undefined && !isAdministrative(name) && !/^(multi|exec|discard)$/.test(name)
 }
 
-/** The requests of the nodes themselves, on the system database, are not. */
+/** Whether the request counts in the statistics. Unknown commands and the nodes' own requests on the system database do not. */
 function isRecorded({ databaseNumber }: Client, { command }: Request): boolean {
   return command.kind !== 'unknown' && databaseNumber !== systemDatabase
 }

@@ -1,8 +1,8 @@
 import type { Client } from './client.ts'
 
 /**
- * Closes the connection at the expiry of the token of its login, if it then subscribes or monitors. It would otherwise close in
- * place of its next message, which the client would miss. Any other client may still send AUTH with a new token.
+ * Closes the connection when the token of its login expires, if it then subscribes or monitors. Otherwise it would close only at
+ * its next message, which the client would miss. Any other client may still send AUTH with a new token.
  */
 export function closeListenerAtExpiry(client: Client): void {
   const { login, status, subscriptions, server, link } = client

@@ -56,7 +56,7 @@ export interface TrackingOptions {
 interface Writer {
   readonly id: number
   readonly isConsistent: boolean
-  /** The keys that expiry or eviction has changed meanwhile. It must hear of them. */
+  /** The keys that expiry or eviction has changed meanwhile. The client gets invalidations for these despite NOLOOP. */
   readonly removed: string[]
 }
 
@@ -75,9 +75,9 @@ const invalidationChannel = '__redis__:invalidate'
 /** One client that has turned tracking on. */
 export class Tracker implements Reader {
   readonly options: TrackingOptions
-  /** CLIENT CACHING has made an exception for the next command or transaction. */
+  /** Whether CLIENT CACHING has made an exception for the next command or transaction. */
   hasChosen = false
-  /** It has for the present one. */
+  /** Whether such an exception applies to the current command or transaction. */
   isException = false
   isRedirectBroken = false
   readonly client: Client
@@ -89,24 +89,27 @@ export class Tracker implements Reader {
     this.options = options
   }
 
-  /** A command or transaction begins. As in Redis, a choice outlasts CLIENT commands. */
+  /** Call it when a command or transaction begins. As in Redis, the choice of CLIENT CACHING outlasts other CLIENT commands. */
   next({ command }: Request): void {
     if (command.name === 'CLIENT') return
     this.isException = this.hasChosen
     this.hasChosen = false
   }
 
-  /** `before` is the tracker that the client had at EXEC. If the transaction has replaced it, its reads were not tracked. */
+  /**
+   * Call it after EXEC, with the tracker that the client had before. If the transaction has replaced that tracker, its reads were
+   * not tracked, so all keys are invalidated.
+   */
   transactionEnded(before: Tracker | undefined): void {
     this.hasChosen = false
     if (before !== this) this.invalidate(null)
   }
 
-  /** `isUrgent`: the message may overtake a reply. */
+  /** Sends an invalidation. With `isUrgent`, the message may overtake a reply. */
   invalidate(keys: readonly string[] | null, isUrgent = false): void {
     const { link, version, login, server } = this.client
     const target = this.#target ?? this.client
-    // A broadcast shows the names of keys that the client has not read.
+    // A broadcast shows the names of keys that the client has not read, so it needs a permission for them.
     if (
       this.options.flags.has('bcast') &&
       keys !== null &&
@@ -134,7 +137,7 @@ export class Tracking {
   readonly #parts: TrackingParts
   readonly #trackers = new Map<number, Tracker>()
   #isBroadcastDue = false
-  /** No client has read since the last flush. FLUSHALL empties one database after the other. */
+  /** Whether no client has read since the last flush. Then no second one is announced, as when FLUSHALL empties each database. */
   #isFlushed = false
 
   constructor(parts: TrackingParts) {
@@ -180,7 +183,7 @@ export class Tracking {
     yield* this.evict()
   }
 
-  /** A script needs no permission to name a key. */
+  /** Remembers a key only if the client may read it: a script can name a key without having a permission for it. */
   #rememberIfAllowed(tracker: Tracker, key: string): void {
     if (tracker.client.login.refusalOf(Request.derived(['EXISTS', key])) === undefined)
       this.#rememberKey(tracker, key)
@@ -192,8 +195,8 @@ export class Tracking {
   }
 
   /**
-   * Runs a script of a client that tracks keys. If it reads any, they are remembered with those that it names. For the client of
-   * another node, a notice does that, in its place among the changes.
+   * Runs a script of a client that tracks keys. If it reads any keys, they are remembered together with those that it names. For
+   * a client of another node, a notice in the log does that, in order with the changes.
    */
   runScript(
     call: Call,
@@ -213,7 +216,9 @@ export class Tracking {
     })
   }
 
-  /** Returns false if no client of this node tracks keys with this id. */
+  /**
+   * Remembers the keys that a script of the client `id` has read. Returns false if this node has no such client that tracks keys.
+   */
   scriptHasRead(id: number, keys: Iterable<string>): boolean {
     const tracker = this.#trackers.get(id)
     if (tracker === undefined) return false
@@ -232,7 +237,7 @@ export class Tracking {
     while (this.table.evictOne(countMax, bytesMax)) yield
   }
 
-  /** A key of this node's replica has changed. Undefined: any key may have. */
+  /** Call it when a key of this node's replica has changed. Undefined means that any key may have. */
   changed(key: string | undefined, isConsistent: boolean): void {
     if (this.#trackers.size === 0) return
     const { table, writer } = this
@@ -241,7 +246,7 @@ export class Tracking {
     this.#isFlushed ||= key === undefined
     if (this.#isBroadcastDue || !(table.isDue || this.#isFlushed)) return
     this.#isBroadcastDue = true
-    // A command that has paused ends first, so that its keys share a message.
+    // The broadcast waits for its turn, so that a command that has paused ends first, and all its keys share one message.
     void Promise.resolve().then(() => this.#parts.turns.run(() => this.#broadcast()))
   }
 
@@ -269,7 +274,10 @@ export class Tracking {
     for (const key of removed) this.changed(key, isConsistent)
   }
 
-  /** The always-writable database, which flushes key by key. Clients expect one message for all keys. */
+  /**
+   * Wraps the always-writable database so that a flush sends one invalidation for all keys, as clients expect. That database
+   * itself flushes key by key.
+   */
   noticingFlushes(database: Database): Database {
     return {
       start: (request) => {
@@ -280,7 +288,7 @@ export class Tracking {
     }
   }
 
-  /** This node may miss changes from now on. Its clients must drop their caches, even while their requests wait. */
+  /** Makes all clients drop their caches, even while their requests wait. Call it when this node may miss changes from now on. */
   loseTouch(): void {
     for (const tracker of this.#trackers.values()) tracker.invalidate(null, true)
   }
@@ -291,7 +299,10 @@ export function hasAllKeys({ server, isConsistent }: Client): boolean {
   return isConsistent ? server.local.publisher.shared?.hasReplica === true : !server.local.peers.isSharded()
 }
 
-/** An always-writable cluster deletes a key long after its expiry, so one with a TTL must not be cached. */
+/**
+ * Whether this node hears of each change of the key in time, so that the client may cache it. An always-writable cluster deletes
+ * a key long after its expiry, so a key with a TTL must not be cached there.
+ */
 function isFollowed(client: Client, key: string): boolean {
   const { server, isConsistent } = client
   if (client.sharding !== undefined) return client.sharding.hasReplicaOf(slotOf(key))

@@ -11,9 +11,11 @@ export interface WaitingClient {
   readonly keys: readonly string[]
   /** The type that a key must have, as TYPE names it. */
   readonly type: string
-  /** Consumer group. If one of its blocked clients finds nothing, skip the others. */
+  /** Identifies a consumer group. If one of its blocked clients finds nothing, `serve` skips the others. */
   readonly group?: string
-  /** Default: `here`. Otherwise the client keeps its place, and `resume` must follow. */
+  /**
+   * The default is `here`. With another result, the client keeps its place in the queue, and the owner must call `resume` later.
+   */
   presence?(): Presence
   /** Takes from the key, which has that type. Returns whether it got an element, which unblocks it. */
   serve(key: string): boolean | Steps<boolean>

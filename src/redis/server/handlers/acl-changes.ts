@@ -51,7 +51,7 @@ function refusalOf(login: Login, command: string): { readonly error: string } | 
   return undefined
 }
 
-/** It has the user's credentials if they are for this password, because new ones would end its logins. */
+/** Hashes a password. If the user has it already, its credentials are kept, because new ones would end the user's logins. */
 async function hashed({ access }: Login, wanted: PasswordLogin): Promise<HashedPassword> {
   const { control, authenticator, writer } = present(access, 'access control is on')
   const before = control.user(wanted.user)?.credentials

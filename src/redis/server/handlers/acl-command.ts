@@ -37,7 +37,7 @@ export function aclCommand(client: Client, request: Request): Work {
   ]
 }
 
-/** While access control is off, every client is the user `default`. */
+/** Returns the names of all users. While access control is off, they include `default`, the user of every client. */
 export function userNames(access: RedisAccess | undefined): readonly string[] {
   const names = access?.control.userNames() ?? []
   return access?.control.isEnabled === true ? names : [...new Set([...names, 'default'])].sort()
@@ -90,7 +90,7 @@ function lineOf(access: RedisAccess | undefined, name: string): string {
   return ['user', inLatin1(name), ...flagsOf(rules), ...hashes, ...selectors].join(' ')
 }
 
-/** The first password is missing: it is stored as a salted verifier, not as the SHA-256 that Redis lists. */
+/** Returns the reply to ACL GETUSER. It omits the first password, which is stored as a salted verifier and not as a SHA-256. */
 function describeUser(rules: RedisRules | undefined): Reply {
   if (rules === undefined) return null
   const [first = [], ...others] = rules.selectors.map((selector) => Object.entries(textsOf(selector)).flat())

@@ -33,7 +33,7 @@ export const adminCommands: Readonly<
   SLOWLOG: (client, request) => runSubcommand(slowLogSubcommands, client, request),
 }
 
-/** This node's part of a command that a client of another node has sent. Error `unimplemented`. */
+/** Runs this node's part of a command that a client of another node has sent. Error: `unimplemented`. */
 export function respondToNode(server: ServerState, [name, ...args]: Strings): Steps<Strings> {
   const request = nodeRequests.find((known) => known.name === name)
   if (request === undefined) throw new QuorateError('unimplemented', 'an unknown administrative request')

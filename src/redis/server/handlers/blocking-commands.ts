@@ -37,7 +37,7 @@ export function waitForReplicas(call: Call, request: Request, context: Context):
     : found.then((count) => [waitReply(request, count)])
 }
 
-/** The reply if so many replicas have the writes. */
+/** Returns the reply to WAIT or WAITAOF when `replicaCount` replicas have the writes. */
 function waitReply({ command }: Request, replicaCount: number): Reply {
   return command.name === 'WAIT' ? replicaCount : [1, replicaCount]
 }
@@ -51,7 +51,7 @@ function readReplicaCount({ command, args }: Request): number | { readonly error
   return count < 0 ? { error: 'ERR value is out of range, must be positive' } : count
 }
 
-/** Undefined for a request that has no BLOCK option or is malformed. */
+/** Returns the blocking operation of XREAD or XREADGROUP. Undefined if the request has no BLOCK option or is malformed. */
 function* parseStreamRead(database: Database, args: readonly string[]): Steps<BlockingOperation | undefined> {
   const read = readStreamsRequest(args)
   if ('error' in read || read.blockMs === undefined) return undefined
@@ -78,7 +78,7 @@ function ofConsumer(
   group: string,
   claimIdleMs: number | undefined,
 ): Pick<BlockingOperation, 'deletedReply' | 'group' | 'poll'> {
-  // A consumer that claims can find something where another one has not.
+  // The idle time of CLAIM is part of `group`, because a consumer that claims can find something where another one has not.
   const common = {
     deletedReply: (key: string) => noGroupToRead(key, group),
     group: `${claimIdleMs ?? ''} ${group}`,

@@ -25,9 +25,9 @@ type Caller = Pick<Call, 'client' | 'engine'>
 class BusyScript implements EarlyReplier {
   /** The reply of the script, once it is killed. */
   killed: { readonly error: string } | undefined
-  /** It has passed the threshold. Before, other requests wait for their turn. */
+  /** Whether the script has passed `busy-reply-threshold`. Until then, other requests wait for their turn and get no BUSY. */
   isBusy = false
-  /** Known from its first pause on. */
+  /** When the script began, on the monotonic clock. It is set at the first pause. */
   beganMs: number | undefined
   readonly #user: string | undefined
   readonly #kind: 'SCRIPT' | 'FUNCTION'
@@ -42,8 +42,8 @@ class BusyScript implements EarlyReplier {
   }
 
   /**
-   * The reply to a permitted request outside a transaction. Undefined if it must wait for its turn: after a refused MULTI or
-   * SELECT, the next requests would not do what their client means.
+   * Returns the reply to a permitted request outside a transaction, or undefined if it must wait for its turn. MULTI and SELECT
+   * wait, because after their refusal the next requests would not do what the client means.
    */
   replyTo(client: Client, request: Request): Reply | undefined {
     if (this.killed !== undefined || request.problem !== undefined) return undefined
@@ -61,7 +61,7 @@ class BusyScript implements EarlyReplier {
     })
   }
 
-  /** The arguments of a call may hold secrets, so only those see them who may kill it. */
+  /** Returns the reply to FUNCTION STATS. A call's arguments may hold secrets, so only its user and administrators see them. */
   #statisticsFor({ login, server }: Client): Reply {
     const { args } = this.#request
     const command =
@@ -89,8 +89,8 @@ function isKillRequest(request: Request): boolean {
 }
 
 /**
- * For a leader: the reply to a batch that need not wait for its turn. It shows no data. A kill never waits, because a script that
- * begins meanwhile would keep it waiting to its end.
+ * At a leader, returns the reply to a batch that need not wait for its turn, or undefined. Such a reply shows no data. A kill
+ * never waits, because a script that begins meanwhile would keep it waiting until that script has ended.
  */
 export function replyBeforeTurn(client: Client, request: Batch): Reply | undefined {
   if (request.isTransaction) return undefined
@@ -113,7 +113,7 @@ export function busyScriptOf({ server: { turns } }: Client): EarlyReplier | unde
   return turns.pausedFor instanceof BusyScript ? turns.pausedFor : undefined
 }
 
-/** The `pause` of the script of `request`. Only the leader of consistent databases can pause one. */
+/** Returns the `pause` function for the script of `request`. Undefined unless this is the leader of consistent databases. */
 export function pausesOf(call: Call, request: Request): ScriptCaller['pause'] {
   if (call.engine.announce === undefined) return undefined
   let script: BusyScript | undefined
@@ -139,13 +139,16 @@ function replyToWaiting({ server: { clients } }: Client, script: BusyScript): vo
   for (const { link } of clients) link.replyDuring?.(script)
 }
 
-/** False with the default setting: the limit of a script ends it before the threshold. */
+/** Whether a script runs in attempts. With the default settings none does, because its own limit ends it before the threshold. */
 export function runsInAttempts({ client, engine }: Caller): boolean {
   const { admin, scripts } = client.server
   return engine.announce === undefined && scripts.canInterruptAfter(admin.settings.current.busyMs)
 }
 
-/** The result of `run`, which runs the script of `request` and has no other effect. `ifKilled` makes one of the error. */
+/**
+ * Runs `run` in attempts of growing length, and returns its result. `run` runs the script of `request` and must have no other
+ * effect. If the script is killed, `ifKilled` makes the result from the error.
+ */
 export function* inAttempts<Result>(
   caller: Caller,
   request: Request,

@@ -13,15 +13,15 @@ import {
 } from '../requests/index.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** What the names of the commands for each kind begin with. */
+/** The prefix of each kind in the names of its commands, as in `psubscribe`. */
 const initials: Readonly<Record<SubscriptionKind, string>> = {
   channels: '',
   patterns: 'p',
   shardChannels: 's',
 }
-/** As long as a command of a consistent database waits for a majority. */
+/** The longest wait for a majority, the same as for a command of a consistent database. */
 const majorityMsMax = 10_000
-/** A request that needs no majority waits only so long for the leader. */
+/** The longest wait for the leader, for a request that needs no majority. */
 const leaderMsMax = 500
 
 /** PUBLISH and SPUBLISH. */
@@ -35,8 +35,9 @@ export function publish(
 }
 
 /**
- * In a consistent database, the node first delivers all earlier messages, and replies when the leader knows the subscription.
- * Other clients need no leader, but wait briefly for one that is there: it would leave their messages out of the log.
+ * Subscribes a client. In a consistent database, the node first delivers all earlier messages, and replies when the leader knows
+ * the subscription. Other clients need no leader, but wait briefly if there is one: until it knows the subscription, it leaves
+ * the messages for it out of the log.
  */
 export function subscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
   const { turns, local } = client.server
@@ -45,7 +46,7 @@ export function subscribe(client: Client, kind: SubscriptionKind, names: readonl
   const subscribed = shared.catchUp(majorityMsMax).then(async (refusal) => {
     if (refusal !== undefined) return [refusal]
     const replies = await turns.run(() => add(client, kind, names))
-    // Clients subscribe again when they reconnect.
+    // If the leader has not confirmed the subscription, the connection closes. Clients subscribe again when they reconnect.
     if (!(await shared.whenRegistered(majorityMsMax))) client.link.close()
     // Only the end of its connection tells a subscriber that it may have missed a message.
     if (wasOvertaken()) client.isEnding = true
@@ -60,12 +61,12 @@ export function unsubscribe(client: Client, kind: SubscriptionKind, names: reado
   return afterLastMessages(client, [kind], names, () => thenRegister(client, remove(client, kind, names)))
 }
 
-/** For RESET and QUIT, which `end` runs. */
+/** Runs `end`, the body of RESET or QUIT, after the client has got the last messages of all its subscriptions. */
 export function endSubscriptions(client: Client, end: () => Work): Work {
   return afterLastMessages(client, subscriptionKinds, [], end)
 }
 
-/** The messages that arrive while such a request waits belong before its reply. */
+/** Whether the request ends subscriptions. The messages that arrive while it waits must be sent before its reply. */
 export function endsSubscriptions({ command }: Request): boolean {
   return /^([PS]?UNSUBSCRIBE|RESET|QUIT)$/.test(command.name)
 }
@@ -94,7 +95,7 @@ function* afterLastMessages(
   })
 }
 
-/** As in Redis, a client hears of it as if it had sent SUNSUBSCRIBE. */
+/** Ends the subscriptions to shard channels that have moved. As in Redis, a client hears of it as if it had sent SUNSUBSCRIBE. */
 export function* endMovedSubscriptions(
   clients: Iterable<Client>,
   hasMoved: (channel: string) => boolean,
@@ -124,7 +125,7 @@ function* add(client: Client, kind: SubscriptionKind, names: readonly string[]):
     if (glob !== undefined && 'error' in glob) return [...replies, glob]
     subscriptions.add(kind, name, glob)
     replies.push({ push: [`${initials[kind]}subscribe`, name, subscriptions.countLike(kind)] })
-    // A pattern can take a hundred times the memory of its source.
+    // The memory is checked after each name, because a pattern can take a hundred times the memory of its source.
     if (!link.measure()) break
     yield
   }

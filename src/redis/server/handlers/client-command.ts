@@ -12,9 +12,9 @@ import { trackingSubcommands } from './tracking-commands.ts'
 type Filter = (client: Client) => boolean
 type Refusal = { readonly error: string }
 
-/** An error shows so much of an argument. */
+/** An error message shows at most this many bytes of an argument. */
 const shownSizeMax = 128
-/** Each filter is applied to each client. */
+/** The most filters of CLIENT KILL. The limit bounds its cost: each filter is applied to each client. */
 const filterCountMax = 64
 const unblocked: Reply = { error: 'UNBLOCKED client unblocked via CLIENT UNBLOCK' }
 
@@ -92,7 +92,7 @@ export const clientSubcommands: Subcommands = {
   REPLY: ({ status }, [mode = '']) => {
     if (/^on$/i.test(mode)) status.mutedCount = 0
     else if (/^off$/i.test(mode)) status.mutedCount = Number.POSITIVE_INFINITY
-    // Its own reply and the next one.
+    // Two replies are muted: that of this command, and the next one.
     else if (/^skip$/i.test(mode)) status.mutedCount = Math.max(status.mutedCount, 2)
     else return [syntaxError]
     return [ok]
@@ -113,7 +113,7 @@ export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name)
 }
 
-/** All clients, or those of a `TYPE`, or those with an `ID`. */
+/** Parses the filter of CLIENT LIST: all clients, those of a `TYPE`, or those with an `ID`. */
 function readListFilter([name, ...values]: Strings): Filter | Refusal {
   if (name === undefined) return () => true
   if (/^type$/i.test(name) && values.length === 1) return readType(values[0] ?? '')
@@ -128,7 +128,7 @@ function readType(text: string): Filter | Refusal {
   return ({ subscriptions }) => text.toLowerCase() === (subscriptions.count > 0 ? 'pubsub' : 'normal')
 }
 
-/** With an address alone, the client must exist. With filters, the reply is the number of clients. */
+/** CLIENT KILL. With only an address, the reply is OK, or an error if there is no such client. With filters, it is a count. */
 function kill(client: Client, given: Strings): Work {
   const { server, link, login } = client
   const args = given.length === 1 ? ['ADDR', ...given, 'SKIPME', 'no'] : given

@@ -68,7 +68,9 @@ async function describe(
   return ['error' in topology ? topology : await replyOf(topology)]
 }
 
-/** A shard in the terms of Redis is one primary with its replicas, so it has the name of that node. */
+/**
+ * Returns the reply to CLUSTER MYSHARDID. To Redis, a shard is one primary with its replicas, so it is named after the primary.
+ */
 function shardNameOf({ primaries, self }: Topology): Reply {
   const followed = primaries.find(({ replicas }) => replicas.some(({ id }) => id === self))
   return nameOf(followed?.node.id ?? self)
@@ -86,15 +88,15 @@ function replicasOf(topology: Topology, name: string): Reply {
 interface SlotRead {
   readonly request: Request
   readonly slot: number
-  /** Undefined unless the request runs at the leader of the slot. */
+  /** The keys of the shard. Undefined unless the request runs at the leader of the slot. */
   readonly slotKeys: SlotKeys | undefined
-  /** A request that reveals as much. */
+  /** A request that reveals as much as this one. The client needs the permission for it. */
   readonly needs: readonly string[]
-  /** As in Redis, the reply of a node that clients do not know as the slot's primary or its replica. */
+  /** The reply of a node that clients do not know as the slot's primary or as its replica, as in Redis. */
   readonly none: Reply
 }
 
-/** Takes the request to the leader of the slot, and answers it there. */
+/** Sends the request to the leader of the slot, where `answer` computes the reply. */
 function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Reply | Steps<Reply>): Work {
   const { request, slot, slotKeys, needs, none } = read
   const { consistent } = client.server

@@ -17,7 +17,7 @@ import {
 import { readMigrateRequest } from './migrate-request.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** No name is longer. */
+/** No command or subcommand has a longer name. */
 const nameSizeMax = 64
 
 export const commandSubcommands: Subcommands = {
@@ -44,7 +44,7 @@ function find(name: string): readonly Entry[] {
   return entry === undefined ? [] : [entry]
 }
 
-/** The lists of tips and key specifications are empty: clients that find none ask GETKEYS. */
+/** Returns an entry of COMMAND INFO. Its lists of tips and key specifications are empty: clients that find none ask GETKEYS. */
 function describe(entry: Entry): Reply {
   const { name, command, subcommand } = entry
   const flags = allFlagsOf(entry)

@@ -9,7 +9,7 @@ export const readStatistics: NodeRequest = {
   run: ({ admin }) => [...admin.activity.commands].map(([name, own]) => [name, ...own.toNumbers()].join(' ')),
 }
 
-/** Adds up the statistics of the nodes, by command. A script cannot wait for the others, and gets those of its own. */
+/** Adds up the statistics of all nodes, by command. A script cannot wait for other nodes, and gets only those of its own. */
 export function withAllStatistics(
   client: Client,
   toReply: (commands: ReadonlyMap<string, CommandStatistics>) => Reply,

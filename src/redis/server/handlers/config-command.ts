@@ -19,7 +19,7 @@ export const configSubcommands: Subcommands = {
   GET: get,
   SET: set,
   RESETSTAT: (client) => everywhere(client, resetStatistics, [], () => ok),
-  // Each change was durable before its reply.
+  // There is nothing to rewrite: each change was durable before its reply.
   REWRITE: () => [ok],
 }
 
@@ -39,9 +39,11 @@ function set({ server, isConsistent, guard }: Client, args: readonly string[]): 
   const read = args.length % 2 === 1 ? syntaxError : readChanges(args)
   if ('error' in read) return [read]
   const changes = Object.entries(read.changes)
-  // Libraries set their settings at each start, and an always-writable database works without a majority.
+  // A call that changes nothing needs no majority: libraries set their settings at each start, and an always-writable database
+  // must work without one.
   const isUnchanged = !isConsistent && changes.every(([name, text]) => settings.text(name) === text)
-  // This node may have missed a limit by which others evict, or the call repeats a change that some group still lacks.
+  // The change is committed anyway if this node may have missed a limit by which others evict, or if the call repeats a change
+  // that some group still lacks.
   const isInDoubt = limitsData(read.changes) || (decidesAboutData(read.changes) && cluster.isChanging())
   if (changes.length === 0 || (isUnchanged && !isInDoubt)) return [ok]
   return cluster.changeSettings(read.changes, guard).then(

@@ -10,7 +10,7 @@ import { withAllStatistics } from './command-statistics.ts'
 import { everywhere, type NodeRequest, sumOf } from './everywhere.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** As in the reply, but with the time in milliseconds. */
+/** An entry as in the reply of SLOWLOG GET, but with the time in milliseconds. */
 type SlowEntry = readonly [id: number, endedMs: number, microseconds: number, ...rest: readonly Reply[]]
 
 const graphHeight = 4
@@ -103,7 +103,7 @@ export function monitor(client: Client): Replies {
     monitors.add(added)
     return [ok]
   }
-  // A pending reply is sent by itself, so no line can overtake it.
+  // The result is always a promise, because a pending reply is sent at once when it settles. So no line can overtake the OK.
   return (isConsistent ? monitors.prepare() : Promise.resolve()).then(begin)
 }
 

@@ -6,7 +6,7 @@ import type { Replies } from '../requests/index.ts'
 
 /** The part of an administrative command that each node runs for its own clients and records. */
 export interface NodeRequest {
-  /** It is in the messages between nodes, so it never changes. */
+  /** The name identifies the request in messages between nodes, so it must never change. */
   readonly name: string
   run(server: ServerState, args: Strings): Strings | Steps<Strings>
 }
@@ -26,7 +26,7 @@ export function* everywhere(
   return server.admin.cluster.askOthers([request.name, ...args]).then((others) => [toReply([own, ...others])])
 }
 
-/** For responses that are one number each. */
+/** Adds up responses that consist of one number each. */
 export function sumOf(responses: readonly Strings[]): number {
   return responses.reduce((sum, [count]) => sum + (Number(count) || 0), 0)
 }

@@ -19,7 +19,7 @@ import { noLibraries, withSystemKeys } from './replicated-scripts.ts'
 import { notBusy } from './script-cache-commands.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** Stands for any request that adds data. */
+/** An example of a request that adds data, for asking whether memory or disk space is short. */
 const anyWrite = ['SET', '', '']
 
 /** A client at the leader. */
@@ -50,7 +50,9 @@ const handlers: Readonly<Record<string, Handler>> = {
   STATS: (_, system) => functionStatistics(system, null),
 }
 
-/** The libraries are those of the consistent databases, also for a client of the always-writable one. */
+/**
+ * The handlers of FUNCTION. The libraries are those of the consistent databases, even for a client of the always-writable one.
+ */
 export const functionSubcommands: Subcommands = {
   ...Object.fromEntries(Object.entries(handlers).map(([word, handler]) => [word, atLeader(word, handler)])),
   KILL: () => [notBusy],
@@ -97,7 +99,7 @@ function* restore(caller: Caller, system: SystemKeys, args: readonly string[]): 
     return { error: 'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.' }
   const codes = yield* readLibraries(args[0] ?? '', libraryBytesMax)
   const names = 'error' in codes ? codes : load(caller, system, codes, policy)
-  // Redis has the quotes only in the error of LOAD.
+  // Redis quotes the library's name in the error of LOAD, but not in that of RESTORE.
   return isError(names) ? { error: names.error.replace(/^ERR Library '(\w+)'/, 'ERR Library $1') } : ok
 }
 

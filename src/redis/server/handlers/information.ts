@@ -12,17 +12,17 @@ import type { Subcommands } from './subcommands.ts'
 
 type Fields = Readonly<Record<string, string | number | undefined>>
 
-/** The average TTL is that of so many keys. */
+/** The average TTL in INFO is estimated from this many keys. */
 const ttlSampleCount = 16
 
 interface Section {
   readonly name: string
-  /** It must be asked for. */
+  /** Set if the section is not among the default ones, so that it must be asked for. */
   readonly isExtra?: true
   read(client: Client): Fields | Steps<Fields>
 }
 
-/** In the order of the reply. */
+/** The sections of INFO, in the order of the reply. */
 const sections: readonly Section[] = [
   { name: 'Server', read: ({ server }) => serverFields(server) },
   { name: 'Clients', read: ({ server }) => clientFields(server) },
@@ -43,7 +43,7 @@ const sections: readonly Section[] = [
   { name: 'Keyspace', read: keyspaceFields },
 ]
 
-/** Those besides USAGE, which is a command on a key. */
+/** The subcommands of MEMORY, except USAGE, which is a command on a key. */
 export const memorySubcommands: Subcommands = {
   STATS: (client) => inList(memoryStatistics(client)),
   DOCTOR: ({ server }) => [{ verbatim: diagnosisOf(server) }],
@@ -52,8 +52,8 @@ export const memorySubcommands: Subcommands = {
 }
 
 /**
- * INFO. The statistics of commands add up all nodes if they alone are asked for. Exporters ask for all sections, and their
- * counters must not fall while a node is down.
+ * INFO. The statistics of commands add up all nodes only if that section alone is asked for. Exporters ask for all sections, and
+ * get this node's counters, which do not fall while another node is down.
  */
 export function information(client: Client, names: readonly string[]): Work {
   if (names.length !== 1 || !/^commandstats$/i.test(names[0] ?? '')) return describeNode(client, names)
@@ -62,7 +62,7 @@ export function information(client: Client, names: readonly string[]): Work {
   }))
 }
 
-/** It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
+/** Returns the sections of INFO for this node. It omits the figures that another command would refuse to this user. */
 function* describeNode(client: Client, names: readonly string[]): Steps<readonly Reply[]> {
   const wanted = new Set(
     names.length === 0 ? ['default'] : names.map((name) => name.slice(0, 16).toLowerCase()),
@@ -134,7 +134,7 @@ function clientFields({ admin, budget, counts, clients, tracking }: ServerState)
   }
 }
 
-/** Like the other figures of clients, it is about the connections of this node. */
+/** Counts the keys on which clients are blocked. Like the other figures of clients, it covers only this node's connections. */
 function countAwaitedKeys(clients: Iterable<Client>): number {
   const keys = new StringSet()
   for (const { link, databaseNumber } of clients) {
@@ -181,7 +181,9 @@ function percentage(part: number, whole: number): string {
   return `${((100 * part) / whole).toFixed(2)}%`
 }
 
-/** Each write is durable before its reply. Health checks read that from the figures of saves. */
+/**
+ * The section Persistence. Each write is durable before its reply, so the fields, which health checks read, report a fresh save.
+ */
 function persistenceFields({ local: { peers }, budget, nowMs }: ServerState): Fields {
   const status = budget.shortage('redis')?.resource === 'disk' ? 'err' : 'ok'
   return {
@@ -291,7 +293,10 @@ function* keyspaceFields(client: Client): Steps<Fields> {
   return fields
 }
 
-/** While database 0 converts, both modes have a copy. Only the one that clients use counts. */
+/**
+ * Returns the sizes of all databases.
+ * While database 0 is converted, both modes have a copy; only the one that clients use counts.
+ */
 function* sizesOf({
   admin,
   consistent,

@@ -24,7 +24,7 @@ export const migrateIsNotAtomic: Reply = {
   error: 'ERR MIGRATE is not allowed inside a transaction or script: all clients would wait for its target',
 }
 
-/** `args` begin with the name of the command. */
+/** Parses a MIGRATE request. `args` begin with the name of the command. */
 export function readMigrateRequest(args: readonly string[]): MigrateRequest | { readonly refusal: Reply } {
   const [, host = '', portText = '', key = '', databaseText = '', timeoutText = ''] = args
   const refuse = (reason: string): { readonly refusal: Reply } => ({ refusal: { error: `ERR ${reason}` } })

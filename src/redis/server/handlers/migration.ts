@@ -9,7 +9,7 @@ import { type MigrateRequest, readMigrateRequest } from './migrate-request.ts'
 interface Dumped {
   readonly key: string
   readonly payload: string
-  /** On the monotonic clock. */
+  /** When the key expires, on the monotonic clock. Undefined if it has no TTL. */
   readonly expiresMs: number | undefined
 }
 
@@ -41,7 +41,7 @@ export class Migration {
     this.#client = client
   }
 
-  /** It may reject with a QuorateError. */
+  /** Runs the command and resolves with its reply. It may reject with a QuorateError. */
   async run(args: readonly string[]): Promise<Reply> {
     const request = readMigrateRequest(args)
     if ('refusal' in request) return request.refusal
@@ -61,7 +61,7 @@ export class Migration {
     }
   }
 
-  /** The client has gone. */
+  /** Ends the transfer because the client has gone. */
   cancel(): void {
     this.#target?.close()
   }
@@ -81,7 +81,7 @@ export class Migration {
     if (!this.#client.link.measure()) target.close()
 
     await target.connect(addresses, request.port)
-    // The keys wait for these replies: after a failed SELECT, they would go to database 0.
+    // The keys are sent only after these replies: after a failed SELECT, they would go to database 0.
     const logins = account.length === 0 ? [] : [['AUTH', ...account]]
     const greeted = await target.exchange([...logins, ['SELECT', `${request.database}`]])
     const refusal = errorAmong(greeted) ?? target.failure
@@ -96,7 +96,7 @@ export class Migration {
     return kept ?? failure ?? ok
   }
 
-  /** The keys that exist, at one moment. EXEC ends the watch of its session, so this has another one. */
+  /** Dumps the keys that exist, in one transaction. It uses a further session, because EXEC would end the watch of the first. */
   async #read({ keys, isCopy }: MigrateRequest): Promise<readonly Dumped[] | { readonly refusal: Reply }> {
     const { server, isConsistent } = this.#client
     const names = isCopy || isConsistent ? ['DUMP', 'PTTL'] : ['DUMP', 'PTTL', 'VGET']
@@ -104,7 +104,7 @@ export class Migration {
     const requests = keys.flatMap((key) => names.map((name) => [name, key]))
     const replies = await this.#transact(reader, requests).finally(() => reader.end())
     if (!Array.isArray(replies)) return { refusal: replies }
-    // Only strings have versions.
+    // WRONGTYPE is ignored: VGET gives it for any key that is no string, and only strings have versions.
     const refusal = replies.find((reply) => isError(reply) && !reply.error.startsWith('WRONGTYPE'))
     if (refusal !== undefined) return { refusal }
     const nowMs = server.targets.time.monotonicMs()
@@ -118,7 +118,7 @@ export class Migration {
     return dumped
   }
 
-  /** Undefined if the keys are deleted. */
+  /** Deletes the moved keys if none has changed. Resolves with undefined on success, or else with the error. */
   async #delete(watcher: SideSession, keys: readonly string[]): Promise<Reply | undefined> {
     for (const args of [['MULTI'], ['DEL', ...keys]]) await this.#ask(watcher, args)
     const [result = null] = await this.#client.server.turns.run<Replies>(() =>
@@ -149,7 +149,7 @@ export class Migration {
   }
 }
 
-/** A TTL of 0 would mean none. */
+/** Returns the RESTORE request for a key. A remaining TTL is at least 1 ms, because 0 would mean none. */
 function restoreOf({ key, payload, expiresMs }: Dumped, replaces: boolean, nowMs: number): readonly string[] {
   const ttlMs = expiresMs === undefined ? 0 : Math.max(1, Math.ceil(expiresMs - nowMs))
   return ['RESTORE', key, `${ttlMs}`, payload, ...(replaces ? ['REPLACE'] : [])]

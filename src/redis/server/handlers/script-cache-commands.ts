@@ -7,10 +7,10 @@ import { inList, ok, type Work } from '../requests/index.ts'
 import { withSystemKeys } from './replicated-scripts.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** As many as the cache of a node holds. */
+/** The most hashes in `Scripts.unshared`: as many as the cache of a node holds. */
 const unsharedCountMax = 10_000
 
-/** No script runs in the turn of another request. `BusyScript` gets a KILL before its turn. */
+/** The reply to a KILL in its own turn, in which no script can be running. `BusyScript` answers a KILL before its turn. */
 export const notBusy: Reply = { error: 'NOTBUSY No scripts in execution right now.' }
 
 export const scriptSubcommands: Subcommands = {

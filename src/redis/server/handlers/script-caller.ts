@@ -11,7 +11,7 @@ import { isError, isReady, type Replies, Request, refusalInScript, type Work } f
 import { pausesOf } from './busy-script.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
 
-/** Runs a command that is not about data as it runs for a client. */
+/** Runs a command that is not about data in the same way as for a client. */
 export type Start = (call: Call, request: Request, context: 'lua') => Work
 
 const otherSlot: Reply = {
@@ -34,14 +34,14 @@ export class ScriptCaller implements Caller {
   readonly #client: Client
   readonly #script: Request
   readonly #start: Start
-  /** This node has only some of the slots. */
+  /** Whether this node has only some of the slots. */
   readonly #isSharded: boolean
-  /** Of the first key, if that matters. */
+  /** The slot of the script's first key. Undefined if it names none, or if the data is not sharded. */
   readonly #slot: number | undefined
-  /** As of the beginning. */
+  /** The count of changes of users when the script began. */
   readonly #accessCount: number
   #areKeysChecked = false
-  /** The last error of a command. INFO has counted those before it. */
+  /** The last error of a called command, which INFO has not counted yet. Earlier errors are counted. */
   #uncountedError: string | undefined
 
   constructor(call: Call, script: Request, start: Start) {
@@ -71,7 +71,9 @@ export class ScriptCaller implements Caller {
     return command.name === 'FLUSHALL' ? this.#flushAll(request) : this.#runOnData(request)
   }
 
-  /** Call it with the reply of the script. An error that has ended the script counts when its client gets it. */
+  /**
+   * Call it with the reply of the script. It counts the last error, unless that has ended the script and so counts as the reply.
+   */
   end(reply: Reply): Reply {
     const error = this.#uncountedError
     if (error !== undefined && !(isError(reply) && reply.error.startsWith(`${error} script: `)))
@@ -92,7 +94,7 @@ export class ScriptCaller implements Caller {
     countError(admin.activity.errors, error)
   }
 
-  /** As in a transaction, a command that would block replies at once. */
+  /** Runs a command that is not about data. As in a transaction, a command that would block replies at once. */
   #runOnServer(request: Request): Reply | Steps<Reply> {
     const work = this.#start(this.#call, request, 'lua')
     return afterSteps(work, (replies: Replies) => this.#noted(replyIn(replies)))
@@ -123,7 +125,8 @@ export class ScriptCaller implements Caller {
   }
 
   /**
-   * It empties one mode. The other follows before the reply only if the script runs on its client's node, which must see that.
+   * Runs FLUSHALL, which empties only the databases of the script's mode. After an always-writable script, `hasFlushedAll` makes
+   * the client's node empty the consistent ones too. A consistent script cannot do the reverse, and is refused.
    */
   #flushAll(request: Request): Reply | Steps<Reply> {
     const { isConsistent, server } = this.#client
@@ -141,8 +144,8 @@ export class ScriptCaller implements Caller {
   }
 
   /**
-   * Redis checks the declared keys before a script begins. Here that waits for the first refusal, so a script that stays within
-   * its permissions runs, whatever it declares.
+   * Returns the error if the user may not make the request. Redis checks a script's declared keys before it begins. Here they are
+   * checked only at the first refusal, so a script that stays within its permissions runs, whatever it declares.
    */
   #denialOf(request: Request): Reply | undefined {
     const { login } = this.#client
@@ -156,7 +159,7 @@ export class ScriptCaller implements Caller {
     return refusal
   }
 
-  /** Undoes the script, as if it had not begun. */
+  /** If the user may not use a key that the script declares, it throws. That undoes the script, as if it had not begun. */
   #abortIfKeyIsForbidden(): void {
     const script = this.#script
     const refusal =
@@ -171,7 +174,7 @@ function isOutside(request: Request, slot: number | undefined): boolean {
   return request.keys?.some((key) => slotOf(key) !== slot) ?? true
 }
 
-/** Why no script may make this request. */
+/** Returns the error if no script may make this request. */
 function problemOf(request: Request, client: Client): Reply | undefined {
   const { command } = request
   if (command.kind === 'data') return request.hasRightArity ? undefined : wrongCount

@@ -41,7 +41,10 @@ function* endAfter(
   return caller.end(reply)
 }
 
-/** The request for a node that may not know the script. A source is cached here, because the client may send its hash next. */
+/**
+ * Returns the request in a form for a node that may not know the script: an EVALSHA becomes an EVAL. The source of an EVAL is
+ * cached here, because the client may send its hash next.
+ */
 export function withScriptSource(scripts: Scripts, request: Request): Request {
   if (!request.command.name.startsWith('EVAL')) return request
   const [name = '', script = '', ...rest] = request.args
@@ -53,7 +56,10 @@ export function withScriptSource(scripts: Scripts, request: Request): Request {
   return source === undefined ? request : new Request([name.replace(/sha/i, ''), source, ...rest])
 }
 
-/** For the receiver of `withScriptSource`: an EVAL that the user may not run must have been an EVALSHA. */
+/**
+ * On the node that receives the result of `withScriptSource`:
+ * an EVAL that the user may not run must have been an EVALSHA, so it is checked as one.
+ */
 export function restoreScriptOrigin(login: Login, request: Request): void {
   const { name } = request.command
   if ((name === 'EVAL' || name === 'EVAL_RO') && login.refusalOf(request) !== undefined)

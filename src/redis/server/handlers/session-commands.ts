@@ -25,7 +25,7 @@ const noSave: Reply = {
     'ERR Quorate writes no RDB file: each write is durable before its reply. For a backup, run "quorate backup save DIRECTORY"',
 }
 
-/** `Session` has the commands that control transactions. */
+/** The handlers of the commands of kind `session`. Those that control transactions are in `Session`. */
 const handlers: Readonly<Record<string, Handler>> = {
   PING: ping,
   ECHO: (_, [text = '']) => [text],
@@ -37,13 +37,13 @@ const handlers: Readonly<Record<string, Handler>> = {
   REPLCONF: (client, args) => [configureSync(client, args)],
   QUIT: quit,
   ROLE: ({ server }) => [roleOf(server)],
-  // An OK would make an operator believe that there is a backup.
+  // SAVE is refused, because an OK would make an operator believe that there is a backup.
   SAVE: () => [noSave],
   BGSAVE: () => [noSave],
   LOLWUT: ({ server }) => [{ verbatim: `Quorate, answering as Redis ver. ${server.redisVersion()}\n` }],
   LASTSAVE: ({ server }) => [Math.floor(server.nowMs() / 1_000)],
   TIME: time,
-  // Only a transaction gets here, and its watch ends with it.
+  // UNWATCH gets here only within a transaction, whose watch ends with it anyway.
   UNWATCH: () => [ok],
   SUBSCRIBE: (client, names) => subscribe(client, 'channels', names),
   PSUBSCRIBE: (client, names) => subscribe(client, 'patterns', names),
@@ -60,7 +60,7 @@ export function runSessionCommand(client: Client, request: Request, engine: Engi
   if (administer !== undefined) return administer(client, request, engine)
   if (command.name === 'SCRIPT') return runSubcommand(scriptSubcommands, client, request, engine)
   if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request, engine)
-  // No slot is ever being imported, so there is nothing to ask for.
+  // No slot is ever being imported, so ASKING has nothing to do.
   if (command.name === 'ASKING' && client.sharding !== undefined) return [ok]
   // Tools ask for the list of modules when they connect.
   if (command.name === 'MODULE' && args.length === 2 && /^list$/i.test(args[1] ?? '')) return [[]]

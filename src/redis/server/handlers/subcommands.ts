@@ -2,12 +2,12 @@ import { helpOf, type Subcommand, whyLeftOut } from '../../commands/index.ts'
 import type { Client, Engine } from '../clients/index.ts'
 import { notAllowed, type Request, type Work } from '../requests/index.ts'
 
-/** By name in upper case. A handler gets the arguments after that name, in a valid number. */
+/** The handlers of subcommands by their names in upper case. Each gets the arguments after that name, whose number is checked. */
 export type Subcommands = Readonly<
   Record<string, (client: Client, args: readonly string[], engine: Engine) => Work>
 >
 
-/** An error shows so much of an unknown name. */
+/** An error message shows at most this many bytes of an unknown name. */
 const shownSizeMax = 128
 
 /**

@@ -27,8 +27,9 @@ export function configureSync({ status }: Client, args: readonly string[]): Repl
 }
 
 /**
- * SYNC. The consistent databases are those of one moment. Of an always-writable database 0, each key is whole: `store` reads them
- * one by one, wherever they are. The size of the file is not known in advance, so a random mark stands before and after it.
+ * SYNC. The consistent databases are copied as of one moment. An always-writable database 0 is not: `store` reads its keys one by
+ * one, wherever they are, each as a whole. The size of the file is not known in advance, so a random mark precedes and follows
+ * it.
  */
 export async function sync(client: Client, store: Store): Promise<readonly Reply[]> {
   const { server, status, link } = client
@@ -72,7 +73,10 @@ async function* fileOf(
   yield file.end() + mark
 }
 
-/** Empty pieces are steps. A conversion can have left keys in the dataset's database 0. */
+/**
+ * Yields the bytes of the frozen keys, and an empty string where a step may end. Databases below `firstDatabase` are skipped,
+ * because a conversion can have left keys in the dataset's database 0.
+ */
 function* piecesOf(keys: FrozenDataset, firstDatabase: number): Generator<string, void, void> {
   let selected = -1
   for (;;) {
@@ -88,7 +92,7 @@ function* piecesOf(keys: FrozenDataset, firstDatabase: number): Generator<string
   }
 }
 
-/** Undefined after the last piece. */
+/** Joins the next pieces into a chunk of bounded size and work. Returns undefined after the last piece. */
 function nextChunk(pieces: Generator<string, void, void>): string | undefined {
   let text = ''
   for (let count = 0; count < stepsPerChunkMax && text.length < chunkBytes; count++) {
@@ -112,7 +116,7 @@ async function* alwaysWritableKeys(client: Client, store: Store): AsyncIterable<
     const [reply = null] = await client.server.turns.run<Replies>(() => store.execute(batch))
     const error = Array.isArray(reply) ? reply.find(isError) : reply
     if (error !== undefined && isError(error)) throw new QuorateError('cancelled', error.error)
-    // The cursors of the two modes differ.
+    // The scan cannot go on after a conversion, because the cursors of the two modes differ.
     if (client.isConsistent) throw new QuorateError('cancelled', 'database 0 has become consistent')
     return reply as readonly Reply[]
   }

@@ -5,7 +5,7 @@ import { type Client, hasAllKeys, type Tracker, type TrackingOptions } from '../
 import { ok, Request, syntaxError } from '../requests/index.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** The prefixes of a client are compared with each other. */
+/** The limits for the prefixes of a client. They bound the cost of comparing all prefixes with each other. */
 const [prefixCountMax, prefixSizeMax] = [1_024, 1_024]
 const flagNames = ['bcast', 'optin', 'optout', 'noloop'] as const
 const otherMode = 'before disabling tracking for this client, and then re-enabling it with a different mode.'
@@ -56,7 +56,7 @@ function readOptions(args: readonly string[]): TrackingOptions | { readonly erro
     else {
       const id = parseIndex(value)
       if (id === undefined) return { error: 'ERR value is not an integer or out of range' }
-      // No client has the id 0, which stands for no redirection.
+      // In the options, 0 means no redirection. So the id 0 becomes -1, which no client has either, and is refused.
       options.redirect = id === 0 ? -1 : id
     }
   }
@@ -90,7 +90,10 @@ function overlapIn(added: readonly string[], existing: readonly string[]): strin
   return undefined
 }
 
-/** A broadcast shows the names of keys, and a redirection writes to the connection of another client. */
+/**
+ * Returns the error if the client may not track like this. A broadcast shows the names of keys, and a redirection writes to the
+ * connection of another client, so both need permissions.
+ */
 function refusalOf(
   client: Client,
   target: Client | undefined,

@@ -4,7 +4,7 @@ import type { Glob } from '../../commands/index.ts'
 export interface Message {
   readonly channel: string
   readonly text: string
-  /** It is for a shard channel. These have their own names, and no pattern matches them. */
+  /** Whether the message is for a shard channel. These have a namespace of their own, and no pattern matches them. */
   readonly isSharded?: boolean
 }
 
@@ -14,16 +14,16 @@ export interface Subscriber {
   deliver(message: Message, pattern: string | undefined): void
 }
 
-/** Their positions are in the messages between nodes. */
+/** The kinds of subscription. Messages between nodes name a kind by its index here, so the order must not change. */
 export const subscriptionKinds = ['channels', 'patterns', 'shardChannels'] as const
 export type SubscriptionKind = (typeof subscriptionKinds)[number]
 
 interface Entry {
-  /** Without those that are leaving. */
+  /** The number of subscribers, without those that are leaving. */
   count: number
-  /** Only for a pattern. */
+  /** The compiled pattern. Undefined for a channel. */
   readonly glob: Glob | undefined
-  /** Undefined if they are on another node. */
+  /** The subscribers. Undefined if they are on another node. */
   readonly subscribers: Set<Subscriber> | undefined
   /** See `withdraw`. */
   leaving?: Set<Subscriber>
@@ -34,7 +34,7 @@ const subscriptionBytes = 400
 
 /** The subscriptions of one node, by channel and by pattern. */
 export class Channels {
-  /** Gets each name whose number of subscribers has changed. */
+  /** Called for each name whose number of subscribers has changed. */
   changed: (kind: SubscriptionKind, name: string) => void = () => undefined
   readonly #entries: Readonly<Record<SubscriptionKind, StringMap<Entry>>> = {
     channels: new StringMap(),
@@ -50,7 +50,7 @@ export class Channels {
     this.changed(kind, name)
   }
 
-  /** The subscriber no longer counts, and still gets messages until `unsubscribe`. */
+  /** Stops counting the subscriber, which still gets messages until `unsubscribe`. */
   withdraw(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const entry = this.#entries[kind].get(name)
     if (entry?.subscribers?.has(subscriber) !== true || entry.leaving?.has(subscriber) === true) return
@@ -68,7 +68,7 @@ export class Channels {
     this.changed(kind, name)
   }
 
-  /** For the subscriptions of another node, which are only counted. */
+  /** Sets the number of subscribers of a name. It is for the subscriptions of another node, which are only counted. */
   setCount(kind: SubscriptionKind, name: string, count: number, glob: Glob | undefined): void {
     if (count === 0) this.#entries[kind].delete(name)
     else this.#entries[kind].set(name, { count, glob, subscribers: undefined })
@@ -98,7 +98,7 @@ export class Channels {
     return count
   }
 
-  /** Those with subscribers, in a live view. */
+  /** Returns the names that have subscribers, as a live view. */
   names(kind: SubscriptionKind): Iterable<string> {
     return this.#entries[kind].keys()
   }
@@ -118,11 +118,11 @@ export class Channels {
 
 /** The subscriptions of one client. */
 export class Subscriptions {
-  /** An estimate of their memory. */
+  /** An estimate of the memory of the subscriptions. */
   heldBytes = 0
-  /** Of all kinds. */
+  /** The number of subscriptions of all kinds. */
   count = 0
-  /** The values are sizes in bytes. */
+  /** The subscribed names of each kind, with the memory of each subscription in bytes. */
   readonly channels: StringMap<number> = new StringMap()
   readonly patterns: StringMap<number> = new StringMap()
   readonly shardChannels: StringMap<number> = new StringMap()

@@ -40,7 +40,7 @@ export function allFlagsOf({ name, command, subcommand }: Entry): readonly strin
   const own = {
     write: access === 'write' || isPop || name === 'migrate' || subcommand?.flags.includes('paused') === true,
     readonly: access === 'read' && subcommand?.flags.includes('noKey') !== true,
-    // It is enough that some option, such as STORE, makes the command add data.
+    // A command has this flag even if only some option, such as STORE, makes it add data.
     denyoom: subcommand === undefined ? Boolean(data?.mayGrow) : mayGrow(name.split('|')),
     noscript: data === undefined && !flags.has('inScripts') && !isPop && kind !== 'wait',
     blocking: kind === 'blocking' || kind === 'wait',

@@ -16,10 +16,10 @@ type Kind = ServerCommand['kind'] | 'data' | 'unknown'
 
 /** Everything that the path of a request needs to know about its command. */
 export interface CommandInfo {
-  /** In upper case. */
+  /** The command's name in upper case. */
   readonly name: string
   readonly lowerName: string
-  /** By their names in upper case. */
+  /** The subcommands by their names in upper case. */
   readonly subcommands: ReadonlyMap<string, Subcommand> | undefined
   /** The number of arguments with the name: exact, or the minimum if it is negative. */
   readonly arity: number
@@ -27,13 +27,13 @@ export interface CommandInfo {
   /** `any`: the name does not tell, as for a script. */
   readonly access: 'read' | 'write' | 'any'
   readonly flags: ReadonlySet<Flag>
-  /** A command on data or a channel that is cheap if it has few arguments and needs no steps. */
+  /** Whether this is a command on data or a channel that is cheap as long as it has few arguments and needs no steps. */
   readonly isQuick: boolean
   /** The implementation on a keyspace. XREAD has one too, which never blocks. */
   readonly data: Command | undefined
   /** The record of a command that has no `data`. */
   readonly server: ServerCommand | undefined
-  /** Whichever of the two it has. */
+  /** The record of the command: `data` or `server`, whichever it has. */
   readonly facts: Facts
 }
 
@@ -44,7 +44,7 @@ const nameSizeMax = 32
 
 export const commandTable: readonly CommandInfo[] = [...commandFacts.keys()].map(describe)
 
-/** Clients send names in upper or lower case, and neither needs a conversion. */
+/** The commands by name, in both upper and lower case, so that the usual names need no conversion. */
 const byName: ReadonlyMap<string, CommandInfo> = new Map(
   commandTable.flatMap((command) =>
     [command.name, command.name.toLowerCase()].map((name) => [name, command]),

@@ -31,9 +31,12 @@ export function createCounts(): RedisCounts {
   }
 }
 
-/** The part of the time that may go into counting keys. */
+/** The share of the time that may go into counting keys. */
 const countShare = 1 / 100
-/** A count also takes long if it waits for other work, or if the process stalls. */
+/**
+ * The longest time for which a count is cached.
+ * A count can also take long because it waits for other work, or the process stalls.
+ */
 const cachedMsMax = 10_000
 
 /** Counts the keys, and caches the result in proportion to the time that the count took. */

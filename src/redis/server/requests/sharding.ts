@@ -10,9 +10,9 @@ type Refusal = { readonly error: string }
 export interface Sharding {
   /** `host:port` of the slot's leader. Undefined if this node leads, or can only forward to the leader. */
   redirectOf(slot: number): string | undefined
-  /** This node applies the changes of the slot, and gets its messages. */
+  /** Whether this node applies the changes of the slot, and gets its messages. */
   hasReplicaOf(slot: number): boolean
-  /** The first use creates the shards. */
+  /** Resolves with the topology that clients are shown. The first use creates the shards. */
   topology(): Promise<Topology | Refusal>
 }
 

@@ -1,7 +1,7 @@
 import type { Reply } from '../../codec/index.ts'
 import { alwaysWritableStringSizeMax } from '../../commands/index.ts'
 
-/** It travels to the leader of the consistent databases as one RPC. */
+/** The largest transaction, which travels to the leader of the consistent databases as one RPC. */
 const transactionBytesMax = 144 * 1024 * 1024
 
 const longString: Reply = {

@@ -1,11 +1,13 @@
-// A request that waits can run several times: at each next leader, at the child of a split, after a conversion. Its client has
-// one timeout for all of that.
+// A blocking request can run several times: at each new leader, at the child of a split, or after a conversion. Its client has
+// one timeout for all of these runs.
 
 import { present } from '../../../base/util/index.ts'
 import { parseIndex } from '../../commands/index.ts'
 import { Request } from './request.ts'
 
-/** The request with the rest of its timeout. The first call starts that. Other requests are returned as they are. */
+/**
+ * Returns the request with what is left of its timeout, which the first call starts. A request without one is returned as it is.
+ */
 export function withTimeLeft(request: Request, nowMs: number): Request {
   request.waitsSinceMs ??= nowMs
   const waitedMs = Math.floor(nowMs - request.waitsSinceMs)

@@ -1,7 +1,7 @@
 import { type Share, schedulerOf, type Task, type Time } from '../../../base/io/index.ts'
 import { isSteps, RingQueue, type Steps } from '../../../base/util/index.ts'
 
-/** Reading the clock costs a tenth of a GET, so quick requests share one reading. */
+/** Reading the clock costs a tenth of a GET, so this many quick requests share one reading. */
 export const quickPerClockRead = 16
 
 /**
@@ -13,21 +13,21 @@ export const quickPerClockRead = 16
 export class Turns {
   /** The number of tasks that have begun. */
   taskCount = 0
-  /** When the last of them began, on the monotonic clock. */
+  /** When the last task began, on the monotonic clock. */
   beganMs = 0
-  /** See `pauseFor`. */
+  /** The reason for which the running work has paused. See `pauseFor`. */
   pausedFor: object | undefined
   readonly #time: Time
   readonly #share: Share
   readonly #hold: () => () => void
-  /** Tasks of requests that have begun come first, because these requests hold memory. */
+  /** The waiting tasks of requests that have begun. They run before `#waiting`, because these requests hold memory. */
   readonly #begun = new RingQueue<Task>(Number.MAX_SAFE_INTEGER)
   readonly #waiting = new Set<Task>()
   /** Continues the paused steps. */
   #resume: Task | undefined
   #isInTask = false
   #isInSteps = false
-  /** A slice was used up, and tasks wait for `#drain`. */
+  /** Whether a time slice was used up, so that tasks wait for `#drain`. */
   #isDraining = false
   /** When the slice of the running task ends. */
   #endMs = 0
@@ -39,14 +39,14 @@ export class Turns {
     this.#hold = hold
   }
 
-  /** Runs the task now, or after those that wait. A task that waits already keeps its place. */
+  /** Runs the task now, or after those that wait. A task that is already waiting keeps its place. */
   take(task: Task): void {
     if (this.#isBusy) this.#waiting.add(task)
     else this.#runFirst(task)
     this.noteRequest()
   }
 
-  /** Clients are active, so the other protocols get short slices. */
+  /** Tells the scheduler that Redis clients are active, so that the other protocols get short time slices. */
   noteRequest(): void {
     this.#share.noteRequest(this.beganMs)
   }
@@ -55,17 +55,17 @@ export class Turns {
     return this.#waiting.has(task)
   }
 
-  /** The running task must end, and take another turn for the rest. */
+  /** Whether the running task must end, and take another turn for the rest of its work. */
   get isOver(): boolean {
     return this.#isInSteps || this.isSliceOver
   }
 
-  /** Steps would pause now. */
+  /** Whether the time slice has ended, so that steps would pause now. */
   get isSliceOver(): boolean {
     return this.#time.monotonicMs() >= this.#endMs
   }
 
-  /** The result of `work`, which may use the data. It is a promise if the work has to wait or pause. */
+  /** Runs `work`, which may use the data, and returns its result: a promise if the work has to wait or pause. */
   run<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
     if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work, 'run')
     const begun = work()
@@ -82,8 +82,8 @@ export class Turns {
   }
 
   /**
-   * Like `run`, for work that runs several commands before its first step. What these pass to `run` waits for its end, as it
-   * does in steps. Otherwise that could pause, and the next command would run in the middle of it.
+   * Like `run`, for work that runs several commands before its first step. Anything that these commands pass to `run` waits until
+   * `work` has returned. Otherwise it could pause, and the next command would run in the middle of it.
    */
   runIsolated<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
     if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work, 'runIsolated')
@@ -101,8 +101,8 @@ export class Turns {
   }
 
   /**
-   * A step with a reason that waiting clients can see. The reason also ends if the steps are abandoned. If the clock has stood
-   * still during the `workMs` before it, that time passes now.
+   * Ends a step, with a reason that waiting clients can see in `pausedFor`. The reason is also cleared if the steps are
+   * abandoned. A simulated clock has stood still during the `workMs` of work before the pause, so that time passes now.
    */
   *pauseFor(reason: object, workMs: number): Steps<void> {
     this.pausedFor = reason
@@ -118,7 +118,9 @@ export class Turns {
     return this.#isInTask || this.#isDraining
   }
 
-  /** The queues are empty. Most tasks run here, and only the one that ends a slice pays for a turn. */
+  /**
+   * Runs a task at once, while none waits. Most tasks run here, and only one that ends a slice costs a turn of the event loop.
+   */
   #runFirst<Result>(task: () => Result): Result {
     try {
       return this.#measure(task)
@@ -151,13 +153,13 @@ export class Turns {
   }
 
   readonly #drain = (): void => {
-    // Nothing follows in this turn: the caller of the work gets its result first, and the disk its changes.
+    // No task follows resumed steps in this turn, so that their caller first gets the result, and the disk their changes.
     if (this.#resume !== undefined) this.#measure(this.#resume)
     else while (this.#share.leftMs > 0 && !this.#isInSteps && this.#runNext());
     this.#waitIfNeeded()
   }
 
-  /** Returns false if no task waits. */
+  /** Runs the next waiting task. Returns false if there is none. */
   #runNext(): boolean {
     const task = this.#begun.shift() ?? this.#waiting.values().next().value
     if (task === undefined) return false
