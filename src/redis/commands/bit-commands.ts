@@ -15,7 +15,7 @@ import { presets } from './presets.ts'
 
 const pageSize = 64 * 1024
 
-/** For one step: a copy of a page, which can be read four bytes at a time. */
+/** Scratch space for one step: a copy of a page, which can be read four bytes at a time. */
 const pageWords = new Int32Array(pageSize / 4)
 const pageBytes = new Uint8Array(pageWords.buffer)
 
@@ -110,7 +110,7 @@ function setBit(keyspace: Keyspace, { 0: key = '', 1: arg = '', 2: bit = '' }: r
   if (!/^[01]$/.test(bit)) return { error: 'ERR bit is not an integer or out of range' }
   const byte = byteWith(keyspace, key, offset)
   const before = bitAt(byte, offset % 8)
-  // Another replica may have a different bit. On a single node this changes nothing, so it must not break a WATCH.
+  // Writing an unchanged bit is skipped on a single node, so that it breaks no WATCH. In a cluster, another replica may differ.
   if (keyspace.isOnlyWriter && byte !== '' && before === Number(bit)) return before
   const [code, mask] = [byte.charCodeAt(0) || 0, 0x80 >> (offset % 8)]
   keyspace.setRange(
@@ -161,7 +161,7 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
   if (/^(DIFF|DIFF1|ANDOR)$/.test(operation) && keys.length < 2) {
     return { error: `ERR BITOP ${operation} must be called with at least two source keys.` }
   }
-  // A key that is named again is not read again.
+  // Each source is read once, with a count of how often the request names it.
   const counts = new StringMap<number>()
   yield* eachInSteps(keys, (key) => counts.set(key, (counts.get(key) ?? 0) + 1))
   let [shortest, size] = [Number.POSITIVE_INFINITY, 0]
@@ -234,7 +234,7 @@ function* compareWithFirst(
   }
 }
 
-/** NOT is XOR into bytes of ones. */
+/** Combines `value` into `bytes`. NOT is computed as XOR, into bytes that the caller has filled with ones. */
 function mix(bytes: Uint8Array, value: string, operation: string): void {
   const [isAnd, isOr] = [operation === 'AND', operation === 'OR']
   for (let at = 0; at < value.length; at++) {

@@ -26,7 +26,7 @@ export const bitFieldCommands: Readonly<Record<string, Command>> = {
 interface Field {
   readonly isSigned: boolean
   readonly size: number
-  /** In bits. */
+  /** The offset in the string, in bits. */
   readonly offset: number
 }
 
@@ -49,7 +49,7 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   if ('error' in actions) return actions
   const writes = actions.filter(({ name }) => name !== 'GET')
   if (writes.length > 0 && !mayWrite) return { error: 'ERR BITFIELD_RO only supports the GET subcommand' }
-  // Only the bytes between the first and the last field, because a bitmap can be long.
+  // Only the bytes from the first to the last field are read, because a bitmap can be long.
   const [first, end] = bytesOf(actions)
   const bits = new Uint8Array(end - first)
   putLatin1(bits, 0, keyspace.stringRange(key, first, end))
@@ -65,7 +65,7 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
     return name === 'SET' ? number : next
   })
   if (writes.length === 0) return replies
-  // As in Redis, the string also grows if no number fits.
+  // As in Redis, the string grows to cover the written fields even if every write has failed with an overflow.
   const [from, to] = bytesOf(writes)
   const after = latin1FromBytes(bits.subarray(from - first, to - first))
   if (!keyspace.isOnlyWriter || after !== keyspace.stringRange(key, from, to))
@@ -73,7 +73,7 @@ function* run(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayWri
   return replies
 }
 
-/** The range of bytes that has all their fields. */
+/** Returns the range of bytes that covers the fields of all actions. */
 function bytesOf(actions: readonly Action[]): [first: number, end: number] {
   const end = actions.reduce(
     (most, { field }) => Math.max(most, Math.ceil((field.offset + field.size) / 8)),
@@ -111,7 +111,7 @@ function* readActions(keyspace: Keyspace, args: readonly string[]): Steps<readon
   return actions
 }
 
-/** `u8` or `i16`, and an offset in bits, or in fields of this size after `#`. */
+/** Parses a field: a type such as `u8` or `i16`, and an offset in bits or, after `#`, in fields of that size. */
 function readFieldName(type: string, position: string, stringSizeMax: number): Field | Refusal {
   const [, sign, digits] = /^([iu])([1-9][0-9]?)$/.exec(type) ?? []
   const size = Number(digits)
@@ -142,7 +142,7 @@ function writeField(bits: Uint8Array, { size, offset }: Field, number: bigint): 
   }
 }
 
-/** Undefined if the number does not fit and may not change. */
+/** Returns the number after overflow handling. Undefined if it does not fit and the mode is FAIL. */
 function fit(number: bigint, { isSigned, size }: Field, overflow: Overflow): bigint | undefined {
   const wrapped = isSigned ? BigInt.asIntN(size, number) : BigInt.asUintN(size, number)
   if (wrapped === number || overflow === 'WRAP') return wrapped

@@ -7,14 +7,17 @@ export interface BlockingOperation {
   readonly keys: readonly string[]
   /** The type that a key must have, as TYPE names it. */
   readonly type: 'list' | 'zset' | 'stream'
-  /** For XREADGROUP: the same for all consumers that compete for the same entries. */
+  /** For XREADGROUP: an id that is the same for all consumers that compete for the same entries. */
   readonly group?: string
-  /** For what becomes available with time, without a change: a read of one key whose reply has items if `take` is worth a try. */
+  /**
+   * For entries that become available as time passes, without a change of the key. Returns a read of one key, whose reply has
+   * items if `take` is worth a try.
+   */
   readonly poll?: (key: string) => readonly string[]
-  /** 0 for ever. */
+  /** The timeout, or 0 to wait for ever. */
   readonly timeoutMs: number
   readonly timeoutReply: Reply
-  /** Where it may not wait, as in a transaction, it replies with a null string instead of `timeoutReply`. */
+  /** If true, the reply where the command may not wait, as in a transaction, is a null string instead of `timeoutReply`. */
   readonly isMove?: boolean
   /** A request that tries all keys first. Without it, every key that exists has an element to take. */
   readonly probe?: readonly string[]
@@ -28,7 +31,7 @@ export interface BlockingOperation {
 
 export type ParsedPop = BlockingOperation | { readonly error: string }
 
-/** The longest timer. */
+/** The longest delay that a timer supports. */
 const timeoutMsMax = 2 ** 31 - 1
 const noList: Reply = { noList: true }
 

@@ -11,12 +11,12 @@ import {
   parseLongDouble,
 } from './long-double.ts'
 
-/** The numbers are as the client has sent them. */
+/** The arguments of INCREX. The numbers are strings, as the client has sent them. */
 export interface Increment {
   readonly amount: string
   readonly lowerBound: string | undefined
   readonly upperBound: string | undefined
-  /** A sum beyond a bound becomes that bound. Otherwise it is rejected. */
+  /** If true, a sum beyond a bound becomes that bound. Otherwise such a sum is rejected. */
   readonly saturates: boolean
 }
 

@@ -5,9 +5,9 @@ import type { Keyspace } from './keyspace.ts'
 import { xxh3 } from './xxh3.ts'
 
 export interface Comparison {
-  /** The operand is the digest of a value. */
+  /** Whether the operand is the digest of a value, and not the value itself. */
   readonly isOfDigest: boolean
-  /** It holds if the two differ. */
+  /** If true, the comparison holds when the two differ. */
   readonly isNegated: boolean
   readonly operand: string
 }
@@ -21,7 +21,7 @@ const kinds: ReadonlyMap<string, Omit<Comparison, 'operand'>> = new Map([
 
 const digestSize = 16
 
-/** `option` is in upper case. Undefined if it is no comparison, or lacks its operand. */
+/** Parses a comparison whose `option` is in upper case. Undefined if the option is no comparison, or lacks its operand. */
 export function readComparison(option: string, operand: string | undefined): Comparison | undefined {
   const kind = kinds.get(option)
   return kind === undefined || operand === undefined ? undefined : { ...kind, operand }
@@ -35,7 +35,7 @@ export function* compare(comparison: Comparison, value: string): Steps<boolean |
   return holdsFor(comparison, yield* xxh3(value))
 }
 
-/** The same for the string at a key that exists. It is not read if its size already decides. */
+/** Like `compare`, for the string at a key that exists. The string is not read if its size already decides. */
 export function* compareAt(
   keyspace: Keyspace,
   key: string,

@@ -62,7 +62,7 @@ export interface KeyspaceOwner {
   readonly nowMs: number
   /** The longest string, in bytes. */
   readonly stringSizeMax: number
-  /** No other node writes the data. Lists and streams need this, because they do not merge. */
+  /** Whether no other node writes the data. Lists and streams need this, because they do not merge. */
   readonly isOnlyWriter?: boolean
   /** A number in [0, 1). */
   random(): number
@@ -70,7 +70,7 @@ export interface KeyspaceOwner {
   nextWrite(): Write
   /** Persists a change and sends it to the other replicas. */
   keep(update: Update): void
-  /** No node's clock shows an earlier time. Only set for linearizable requests. */
+  /** A lower bound of the time on all nodes' clocks. It is set only for linearizable requests. */
   readonly earliestMs?: number
 }
 
@@ -90,16 +90,16 @@ interface Expiring {
 export class CrdtKeyspace implements Keyspace {
   readonly removesInSteps = true
   readonly catchUpMs = 0
-  /** All changes go through it. */
+  /** All changes of the data go through this journal. */
   readonly journal: Journal
-  /** Gets each key that this node has deleted after its expiry. It must not run requests. */
+  /** Called for each key that this node has deleted after its expiry. It must not run requests. */
   expired: (key: string) => void = () => undefined
   readonly #data: CrdtMap
   readonly #owner: KeyspaceOwner
   readonly watches: Watches
   readonly uses: KeyUses
   readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
-  /** Large keys that a string has replaced. It hides their elements until `removeReplaced`. */
+  /** Large keys that a string has replaced. The string hides their elements until `removeReplaced` deletes them. */
   #replaced: string[] = []
   #expiring: Expiring | undefined
 
@@ -202,7 +202,7 @@ export class CrdtKeyspace implements Keyspace {
   *removeReplaced(): Steps<void> {
     for (const key of this.#replaced.splice(0)) {
       const crdtKey = this.#data.key(key)
-      // A script that was undone can leave its key here.
+      // The type is checked, because a script that was undone can leave a key in the list that is no string.
       if (crdtKey?.type === 'string')
         yield* this.#deleteParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
     }
@@ -233,13 +233,13 @@ export class CrdtKeyspace implements Keyspace {
       .slice(0, -1)
       .map(({ value, timestamp }) => [value, wallTimeOf(timestamp)] as const)
     const text = stringOf(register)
-    // Increments do not conflict. They count on top of the last string.
+    // Increments are no versions of their own: they count on top of the last string.
     const timestamps = [...register.values, ...countingSums(register)].map(({ timestamp }) => timestamp)
     if (text !== undefined) values.push([text, wallTimeOf(Math.max(...timestamps))])
     return { seen: register.seen, values }
   }
 
-  /** A sum cannot be replaced in part, because only its last total is known. */
+  /** Undefined if `seen` misses an increment: a sum cannot be replaced in part, because only its last total is known. */
   unseenVersions(key: string, seen: readonly Seen[]): readonly string[] | undefined {
     const areSumsSeen = countingSums(this.#register(key, 'string', '')).every(({ actor, timestamp }) =>
       isSeen(seen, { actor, timestamp, value: 0 }),
@@ -256,7 +256,7 @@ export class CrdtKeyspace implements Keyspace {
     const old = this.#register(key, 'string', '')
     if (value === undefined && kept.length === old.values.length && countingSums(old).length === 0) return
     const crdtKey = this.#writable(key)
-    // A hidden type could reappear when the last write is gone.
+    // A delete also removes the types that the string hides, because they could reappear once it is gone.
     if (crdtKey !== undefined && value === undefined) {
       this.#removeParts(key, crdtKey, (part) => part !== 'string' && part !== 'expiry')
     }
@@ -339,7 +339,7 @@ export class CrdtKeyspace implements Keyspace {
     const name = this.#owner.nextWrite()
     const added = addToScore(before, name, amount)
     if (added === undefined) return undefined
-    // A counter rounds in another order than Redis does. A single writer needs none.
+    // A single writer stores the sum itself: it needs no counter, which would round in another order than Redis does.
     const register = this.isOnlyWriter ? write(before, name, (scoreOf(before) ?? 0) + amount) : added
     if (scoreOf(register) !== scoreOf(before)) this.watches.touch(key)
     this.#change(key, 'sortedSet', member, register)
@@ -364,7 +364,7 @@ export class CrdtKeyspace implements Keyspace {
 
   pushElement(key: string, side: Side, value: string): void {
     const elements = this.#elements(key)
-    // There is always a number left at the ends.
+    // At the ends of a list, there is always a free position.
     this.setElement(key, positionFor(elements, side === 'LEFT' ? 0 : elements.count) as number, value)
   }
 
@@ -394,7 +394,7 @@ export class CrdtKeyspace implements Keyspace {
     this.removeField(key, 'list', `${(this.#elements(key).at(index) as Element).position}`)
   }
 
-  /** Writes the element at a position, which is no index: see `Element`. */
+  /** Writes the element at a position. A position is not an index: see `Element`. */
   setElement(key: string, position: number, value: string): void {
     this.watches.touch(key)
     this.#set(key, 'list', `${position}`, value)
@@ -571,7 +571,7 @@ export class CrdtKeyspace implements Keyspace {
     finish(this.#deleteParts(key, crdtKey, isRemoved))
   }
 
-  /** The expiry goes last, so an expired key stays hidden until it is gone. */
+  /** Deletes the selected parts of a key. The expiry is deleted last, so an expired key stays hidden until it is gone. */
   *#deleteParts(key: string, crdtKey: CrdtKey, isRemoved: (part: PartName) => boolean): Steps<void> {
     const isExpiring = crdtKey.type !== undefined && crdtKey.expiresAt <= this.nowMs && isRemoved('expiry')
     for (const part of crdtKey.parts.filter(isRemoved)) {
@@ -580,7 +580,7 @@ export class CrdtKeyspace implements Keyspace {
           this.#change(key, part, field, this.#tombstoneOf(crdtKey.register(part, field)))
       }
       if (part === 'string' || part === 'expiry') removeAt(['', crdtKey.register(part, '')])
-      // A part without values can still have many tombstones.
+      // A part without values is skipped, because it can still have many tombstones to walk through.
       else if (crdtKey.count(part) > 0) yield* eachInSteps(crdtKey.registers(part), removeAt)
     }
     if (!isExpiring) return

@@ -20,7 +20,7 @@ interface RestoreOptions {
   readonly frequency?: number
 }
 
-/** A payload can hold the longest string. */
+/** The largest payload of DUMP. It can hold the longest string. */
 const payloadSizeMax = stringSizeMax + 64
 /** The memory of a stored item besides its strings. */
 const itemBytes = 64
@@ -55,7 +55,7 @@ function* dump(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> 
   return payload ?? { error: 'ERR The payload would have more than 64 MiB' }
 }
 
-/** It reads the payload twice, so that a bad one changes nothing. */
+/** RESTORE. It reads the payload twice, first only to check it, so that a bad one changes nothing. */
 function* restore(
   keyspace: Keyspace,
   [key = '', ttl = '', text = '', ...rest]: readonly string[],
@@ -75,7 +75,7 @@ function* restore(
   const fromMs = options.isAbsolute ? 0 : keyspace.nowMs + gainWithin(keyspace, ttlMs)
   const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : fromMs + ttlMs
   if (expiresAt <= keyspace.nowMs) return ok
-  // These parts need steps of their own.
+  // Groups and deduplication are added afterwards, because they need steps of their own.
   const later: Steps<void>[] = []
   yield* readPayload(payload, stringSizeMax, (part) => {
     if (part.kind === 'group') later.push(addGroup(keyspace, key, part))
@@ -83,7 +83,7 @@ function* restore(
     else addPart(keyspace, key, part)
   })
   for (const steps of later) yield* steps
-  // All fields of a hash can have expired.
+  // The key does not exist if all fields of a hash have expired.
   if (keyspace.peekType(key) === undefined) return ok
   keyspace.setExpiry(key, expiresAt)
   keyspace.setUse(key, options.idleSeconds ?? 0, options.frequency)
@@ -110,7 +110,10 @@ function readOptions(args: readonly string[]): RestoreOptions | Refusal {
   return options
 }
 
-/** Why the payload cannot become this key. Compression lets a short one stand for much data, so it stops at the limit. */
+/**
+ * Returns the error if the payload cannot become this key. A short, compressed payload can expand to much data, so the check
+ * stops at the limit of a transaction.
+ */
 function* refusalOf(keyspace: Keyspace, key: string, payload: Payload): Steps<Refusal | undefined> {
   const names = new StringSet()
   let refusal: Refusal | undefined

@@ -13,9 +13,9 @@ export interface KeyEvent {
   readonly class: EventClass
   readonly name: string
   readonly key: string
-  /** Default: the database of the command. */
+  /** The database of the key. The default is that of the command. */
   readonly database?: number
-  /** The fields of a hash that it is about. They are right only if the setting asks for them. */
+  /** The fields of a hash that the event is about. They are right only if the setting asks for fields. */
   readonly fields?: Args
 }
 
@@ -29,7 +29,7 @@ export interface Outcome {
   existed(key: string): boolean
   exists(key: string): boolean
   hasChangedType(key: string): boolean
-  /** The replies to the `probes` of the rule. */
+  /** The replies to the rule's `probes`, before and after the command. */
   readonly before: readonly Reply[]
   readonly after: readonly Reply[]
 }
@@ -39,7 +39,7 @@ export interface EventRule {
   readonly keys?: (args: Args, named: Args) => Args
   /** The database of those keys, if the request names one. */
   readonly database?: (args: Args) => string | undefined
-  /** The keys that it reads as a read-only command does, so that a missing one is a `keymiss`. */
+  /** The keys that the command reads like a read-only command, so that a missing one raises a `keymiss`. */
   readonly sources?: (args: Args, named: Args) => Args
   /** Reads that run before and after the command, where its reply does not tell what has happened. */
   readonly probes?: (args: Args, needsFields: boolean) => readonly Args[]
@@ -49,7 +49,7 @@ export interface EventRule {
 type Condition = (outcome: Outcome) => boolean
 
 const always: Condition = () => true
-/** The reply is a positive number, a string, a status, or a list that is not empty. */
+/** Whether the reply is a positive number, a string, a status, or a list that is not empty. */
 export const hasResult: Condition = ({ reply }) => sizeOf(reply) > 0
 export const hasExisted: Condition = ({ key, existed }) => existed(key)
 export const firstKey = (args: Args): Args => args.slice(1, 2)
@@ -87,17 +87,17 @@ export const movesMember: EventRule = {
 export const addsEntry: EventRule = { probes: countsOfStream, events: addEntry }
 export const managesGroup: EventRule = { keys: allKeys, probes: consumersOfGroup, events: manageGroup }
 
-/** A command that may create its key. */
+/** Returns the rule for a command that may create its key. */
 export function adds(letter: EventClass, name: string, hasChanged: Condition = always): EventRule {
   return { events: (outcome) => (hasChanged(outcome) ? added(outcome, letter, name) : []) }
 }
 
-/** A command that may leave its key empty. */
+/** Returns the rule for a command that may leave its key empty, and so delete it. */
 export function removes(letter: EventClass, name: string, hasChanged: Condition = hasResult): EventRule {
   return { events: (outcome) => (hasChanged(outcome) ? removed(outcome, letter, name) : []) }
 }
 
-/** A command that replaces its target by a result, or deletes it if that is empty. */
+/** Returns the rule for a command that replaces its target by a result, or deletes the target if the result is empty. */
 export function stores(
   letter: EventClass,
   name: string,
@@ -111,7 +111,7 @@ export function stores(
   }
 }
 
-/** LMPOP and ZMPOP. The reply names the key, and the side follows the keys. */
+/** Returns the rule for LMPOP or ZMPOP. The reply names the key, and the argument after the keys is the side. */
 export function popsFirst(letter: EventClass, nameOf: (side: string) => string): EventRule {
   return {
     keys: allKeys,
@@ -123,7 +123,10 @@ export function popsFirst(letter: EventClass, nameOf: (side: string) => string):
   }
 }
 
-/** The string has changed if it has grown, or if the bits that `readBits` names are others. */
+/**
+ * Returns the rule for a command that sets bits.
+ * The string has changed if it has grown, or if the bits that `readBits` reads differ.
+ */
 export function setsBits(readBits: (args: Args) => Args): EventRule {
   return {
     ...adds('$', 'setbit', ({ before, after }) => `${before}` !== `${after}`),
@@ -138,7 +141,7 @@ function writtenFields(args: Args): Args {
   return ['BITFIELD_RO', ...firstKey(args)].concat(reads)
 }
 
-/** After the options, each member is the last of `step` arguments. */
+/** Returns the rule for a command that sets scores. After the options, each group of `step` arguments ends with a member. */
 export function setsScores(step: number, name: 'zadd' | 'zincr'): EventRule {
   const optionsEnd = (args: Args): number =>
     args.findIndex((arg, at) => at > 1 && !/^(nx|xx|gt|lt|ch|incr)$/i.test(arg))
@@ -177,7 +180,7 @@ export function removed(
   return exists(key) ? [event] : [event, generic('del', key)]
 }
 
-/** A write that gives its key a whole new value. */
+/** Returns the events of a write that gives its key a whole new value. */
 function replaced(outcome: Outcome, letter: EventClass, name: string): KeyEvent[] {
   return [...overwritten(outcome, outcome.key), ...added(outcome, letter, name)]
 }
@@ -205,12 +208,12 @@ function* deletions({ keys, existed, exists }: Outcome): Iterable<KeyEvent> {
   }
 }
 
-/** A time in the past deletes the key. */
+/** Returns the event of setting a TTL: `expire`, or `del` if a time in the past has deleted the key. */
 function expiry({ key, exists }: Outcome): KeyEvent[] {
   return [generic(exists(key) ? 'expire' : 'del', key)]
 }
 
-/** The target counts as new even if it replaces a key, here and for COPY and RESTORE. */
+/** Returns the events of a rename. The target counts as new even if it replaces a key, as it does for COPY and RESTORE. */
 function rename(outcome: Outcome): KeyEvent[] {
   const [from = '', to = ''] = outcome.keys
   if (from === to || !hasResult(outcome)) return []
@@ -280,7 +283,9 @@ function moveMember(outcome: Outcome): KeyEvent[] {
   return [...removed(outcome, 's', 'srem'), ...(isAdded ? added(outcome, 's', 'sadd', to) : [])]
 }
 
-/** A duplicate leaves the length as it was, but so can a new entry with a trim. */
+/**
+ * Returns the probes of XADD. The length alone does not show a duplicate, because a new entry with a trim leaves it the same too.
+ */
 function countsOfStream([, key = '', ...args]: Args): readonly Args[] {
   const options = args.slice(0, args.indexOf('*') + 1)
   const mayBeDuplicate = options.some((option) => /^idmp(auto)?$/i.test(option))
@@ -308,18 +313,18 @@ function consumersOfGroup([, , key = '', group = '']: Args): readonly Args[] {
 function manageGroup(outcome: Outcome): KeyEvent[] {
   const { args, keys, before, after } = outcome
   const action = (args[1] ?? '').toLowerCase()
-  // DELCONSUMER returns the number of pending entries.
+  // The reply of DELCONSUMER is the number of pending entries, so the probes must tell whether a consumer was deleted.
   const isDone = action === 'delconsumer' ? sizeOf(after[0]) < sizeOf(before[0]) : hasResult(outcome)
   return isDone && keys.length > 0 ? added(outcome, 't', `xgroup-${action}`) : []
 }
 
 export function newConsumers({ keys, before, after }: Outcome): KeyEvent[] {
-  // A read can name a stream twice.
+  // The keys go through a set, because a read can name a stream twice.
   const grown = new Set(keys.filter((_, at) => sizeOf(after[at]) > sizeOf(before[at])))
   return Array.from(grown, (key) => ({ class: 't', name: 'xgroup-createconsumer', key }))
 }
 
-/** The value of an option that can be repeated: none, or the last one. */
+/** Returns the last value of an option such as STORE, from position `from` on, as a list of zero or one argument. */
 export function targetOf(args: Args, from: number, option: RegExp): Args {
   let found: Args = []
   for (let at = from; at < args.length - 1; at++) {
@@ -336,7 +341,7 @@ export function itemsOf(reply: Reply | undefined): readonly Reply[] {
   return 'set' in reply ? reply.set : 'pairs' in reply ? reply.pairs : []
 }
 
-/** An integer, the length of a list, 1 for a string or a status, and 0 for null. */
+/** Returns a reply as a number: an integer itself, the length of a list, 1 for a string or a status, and 0 for null. */
 function sizeOf(reply: Reply | undefined): number {
   if (typeof reply === 'number' || typeof reply === 'bigint') return Number(reply)
   const isOne =

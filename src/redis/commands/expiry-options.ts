@@ -27,7 +27,7 @@ export function readExpiry(unit: string, text: string, now: DatabaseTime, comman
   return Number(expiry) + (isRelative ? gainWithin(now, Number(longMs)) : 0)
 }
 
-/** The same for SET and its relatives, which refuse a time that is not positive. */
+/** Like `readExpiry`, for SET and its relatives, which refuse a time that is not positive. */
 export function readPositiveExpiry(
   unit: string,
   text: string,

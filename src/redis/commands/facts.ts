@@ -25,22 +25,22 @@ export interface Facts {
   readonly findKeys?: (args: Args) => Args | undefined
   /** The positions that COMMAND INFO shows. Default: `keys`. */
   readonly shownKeys?: KeyRange
-  /** Those positions may miss a key, so clients must ask COMMAND GETKEYS. */
+  /** Whether those positions may miss a key, so that clients must ask COMMAND GETKEYS. */
   readonly hasMovableKeys?: boolean
   /** The reply to COMMAND GETKEYS. Default: the keys that route the request. */
   readonly listKeys?: (args: Args) => Args
-  /** Default: `RO access` for a read, otherwise `RW access update`. */
+  /** How the command uses its keys. The default is `RO access` for a read, otherwise `RW access update`. */
   readonly keyFlags?: ByRequest<KeyFlags>
   /** The permission that a request needs, where that does not follow from its keys. */
   readonly needs?: (args: Args) => Permission
   readonly merge?: ByRequest<MergeClass>
-  /** It needs no old value, so a node of the always-writable database can take it as a hinted handoff. */
+  /** Whether the write needs no old value, so that a node of the always-writable database can take it as a hinted handoff. */
   readonly isBlind?: ByRequest<boolean>
-  /** The request with another timeout, for a command that waits. The server does the waiting: a `run` never blocks. */
+  /** For a command that waits: returns the request with another timeout. The server does the waiting; a `run` never blocks. */
   readonly withTimeout?: (args: Args, timeoutMs: number) => Args
 }
 
-/** The ACL category of its subject, which also gives its group in COMMAND DOCS. `generic` and `server` are only groups. */
+/** The ACL category of a command's subject, which is also its group in COMMAND DOCS. `generic` and `server` are only groups. */
 export type Group =
   | 'keyspace'
   | 'string'
@@ -100,7 +100,9 @@ export type Flag =
   | 'wakes'
   /** Shows that clients use queues, which the always-writable database cannot serve in a cluster. */
   | 'queue'
-  /** Runs on hinted strings, so that a client can read its own hinted write and extend its TTL. */
+  /**
+   * May run on strings that a node keeps for a hinted handoff, so that a client can read its own such write and extend its TTL.
+   */
   | 'onHints'
 
 /** As in COMMAND GETKEYSANDFLAGS, such as `RW access delete`: for the first key, and for the others if that differs. */
@@ -110,7 +112,7 @@ export type KeyFlags = readonly [first: string, others?: string]
  * How a write behaves in the always-writable database when clients use several nodes. docs/use/redis-always-writable.md lists
  * the commands of the first three classes.
  * - decided: it writes or deletes strings only if their keys are missing, exist, or pass a comparison. A majority decides that.
- * - tried: a trial shows whether it needs a majority.
+ * - tried: a dry run shows whether it needs a majority.
  * - merged: its effect is that of one Redis. A count in its reply is that of its node.
  * - inexact: clients of different nodes can get the same result or undo each other. The operator is warned.
  * - none: there is nothing to merge, because the request writes nothing or a cluster refuses it.

@@ -89,7 +89,7 @@ function* getAndExpire(
   return values
 }
 
-/** Returns the values and deletes the fields. The reply comes first: if it is too large, nothing may be lost. */
+/** Returns the values and deletes the fields. The reply is built first, so that nothing is deleted if it is too large. */
 function* take(keyspace: Keyspace, key: string, fields: readonly string[]): Steps<Reply> {
   const taken = new StringSet()
   const values = yield* listOf(fields, (field) => {
@@ -102,10 +102,10 @@ function* take(keyspace: Keyspace, key: string, fields: readonly string[]): Step
   return values
 }
 
-/** Events need only the kind of the expiry. */
+/** A dummy time for parsing requests. Events need only the kind of the expiry, not its value. */
 const anyTime: DatabaseTime = { nowMs: 0, catchUpMs: 0 }
 
-/** For events. Undefined if the request sets or removes no expiry. */
+/** Parses a request for its events. Undefined if it neither sets nor removes an expiry. */
 function expiringRequest(command: 'hsetex' | 'hgetex', args: Args): FieldsRequest | undefined {
   const request = readFieldsRequest(command, args.slice(2), anyTime)
   return 'error' in request || typeof request.expiry !== 'number' ? undefined : request

@@ -52,7 +52,7 @@ export function changesField(name: string): EventRule {
   return { events: (outcome) => changed(outcome, name, outcome.args.slice(2, 3)) }
 }
 
-/** Without fields, there is no event. */
+/** Returns the events of a change to these fields, and none if there are no fields. */
 export function changed(outcome: Outcome, name: string, fields: Args): KeyEvent[] {
   return about(fields, added(outcome, 'h', name))
 }
@@ -75,7 +75,7 @@ function about(fields: Args, events: readonly KeyEvent[]): KeyEvent[] {
     : events.map((event) => (event.class === 'h' ? { ...event, fields } : event))
 }
 
-/** For a request with `FIELDS count field...`, whose reply has an item for each. */
+/** Returns the fields of a request with `FIELDS count field...` whose item in the reply satisfies `counts`. */
 function namedFields({ args, reply }: Outcome, counts: (item: Reply) => boolean): Args {
   const items = itemsOf(reply)
   const first = args.findIndex((arg, at) => at > 1 && /^fields$/i.test(arg)) + 2

@@ -55,7 +55,10 @@ export const fieldExpiryCommands: Readonly<Record<string, Command>> = {
   },
 }
 
-/** The always-writable database replies with the remedy instead. */
+/**
+ * Wraps a `run` that needs TTLs of fields.
+ * The always-writable database has none, and replies with an error that names the remedy.
+ */
 export function withExpiries(
   run: (keyspace: Keyspace, expiries: FieldExpiries, args: readonly string[]) => Reply | Steps<Reply>,
 ): Command['run'] {
@@ -67,7 +70,7 @@ function expireWith(name: string, unit: string): Command {
   const run = withExpiries((keyspace, expiries, [key = '', time = '', ...args]) => {
     const expiry = readFieldExpiry(unit, time, keyspace, name)
     if (typeof expiry === 'object') return expiry
-    // The condition stands before the fields or after them.
+    // The condition may come before the fields or after them.
     const conditionAt = /^fields$/i.test(args[0] ?? '') ? 2 + (parseIndex(args[1] ?? '') ?? 0) : 0
     const condition = conditions.get(args[conditionAt]?.toUpperCase() ?? '')
     const wrongCount = { error: 'ERR Parameter `numFields` should be greater than 0' }
@@ -99,7 +102,7 @@ function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
   return { ...fastRead, arity: -5, run }
 }
 
-/** `visit` gets the fields that exist. */
+/** Returns a reply for each field: the result of `visit` if the field exists, or else `noField`. */
 function forFields(
   keyspace: Keyspace,
   key: string,

@@ -8,17 +8,17 @@ import { type DatabaseTime, gainWithin } from './ttl.ts'
 export interface FieldsRequest {
   /** The fields. For HSETEX, each is followed by its value. */
   readonly items: readonly string[]
-  /** In Unix milliseconds. Infinity for PERSIST. */
+  /** The new expiry in Unix milliseconds. Infinity for PERSIST, and 'keep' for KEEPTTL. */
   readonly expiry: number | 'keep' | undefined
   /** FXX or FNX: whether all fields must exist, or none. */
   readonly needsFields: boolean | undefined
-  /** XX or NX, which only Valkey has. */
+  /** XX or NX, which only Valkey has: whether the key must exist, or must not. */
   readonly needsKey: boolean | undefined
 }
 
 type CommandName = 'hsetex' | 'hgetex'
 
-/** Redis's limit, in Unix milliseconds. */
+/** The latest expiry of a field that Redis allows, in Unix milliseconds. */
 const expiryMax = 2 ** 46 - 1
 const wrongFieldCount: Refusal = { error: 'ERR Number of fields must be a positive integer' }
 
@@ -52,7 +52,7 @@ export function readFieldExpiry(
   return expiry > expiryMax ? { error: `ERR invalid expire time in '${command}' command` } : expiry
 }
 
-/** The options may stand before or after the fields. */
+/** Parses HSETEX or HGETEX. The options may come before or after the fields. */
 export function readFieldsRequest(
   command: CommandName,
   args: readonly string[],

@@ -7,7 +7,7 @@ export interface Lfu {
   readonly decayMinutes: number
 }
 
-/** Above 0, so that a new key can gather uses before it is evicted. */
+/** The counter of a new key. It is above 0, so that the key can gather uses before it is evicted. */
 export const newKeyFrequency = 5
 const frequencyMax = 255
 

@@ -27,11 +27,11 @@ import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
 import { addScore, mergeOfScores } from './sorted-set-commands.ts'
 
-/** A search takes so many members from the order at a time. */
+/** A search reads this many members from the sorted set at a time. */
 const pageSize = 512
 
 interface Found extends Scored {
-  /** In the unit of the request. */
+  /** The distance from the centre, in the unit of the request. */
   readonly distance: number
 }
 
@@ -125,7 +125,7 @@ function* search(keyspace: Keyspace, args: readonly string[], form: SearchForm):
   const [from, to] = searchKeys(form, args)
   const type = keyspace.typeOf(from)
   if (type !== undefined && type !== 'sortedSet') return errors.wrongType
-  // A missing key has no matches around any centre.
+  // If the key is missing, any centre will do, because the search finds nothing anyway.
   const missing = type === undefined ? positionOf(0) : { error: 'ERR could not decode requested zset member' }
   const request = readSearch(form, args, (member) => locate(keyspace, from, member) ?? missing)
   if ('error' in request) return request

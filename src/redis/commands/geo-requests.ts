@@ -12,14 +12,16 @@ const metersPerUnit: ReadonlyMap<string, number> = new Map([
 /** Where a search command has its arguments. Positions count from the one after the name. */
 export interface SearchForm {
   readonly name: string
-  /** The option that the arguments after the key stand for. A radius follows them. */
+  /**
+   * For the GEORADIUS commands: the option of GEOSEARCH that the arguments after the key correspond to. A radius follows them.
+   */
   readonly centre?: 'FROMLONLAT' | 'FROMMEMBER'
   /** `option`: STORE or STOREDIST may name a destination. `first`: the first argument does. */
   readonly store?: 'option' | 'first'
 }
 
 export interface Area extends Shape {
-  /** The unit of the distances in the reply. */
+  /** The unit of the distances in the reply, in meters. */
   readonly unitMeters: number
 }
 
@@ -27,9 +29,9 @@ export interface Search {
   readonly centre: Position
   readonly area: Area
   readonly order: 'ASC' | 'DESC' | undefined
-  /** Infinity for all. */
+  /** The most matches to return, or Infinity for all. */
   readonly count: number
-  /** The given ones of ANY, STOREDIST, WITHCOORD, WITHDIST and WITHHASH. */
+  /** Which of ANY, STOREDIST, WITHCOORD, WITHDIST and WITHHASH the request has. */
   readonly flags: ReadonlySet<string>
 }
 
@@ -50,7 +52,7 @@ export function searchKeys(form: SearchForm, args: readonly string[]): readonly 
   return to === undefined ? [first] : [first, to]
 }
 
-/** `locate` gives the position of a member. */
+/** Parses a search. `locate` returns the position of a member. */
 export function readSearch(
   form: SearchForm,
   args: readonly string[],
@@ -111,7 +113,7 @@ export function readSearch(
   }
   if (flags.has('ANY') && !given.has('COUNT'))
     return { error: 'ERR the ANY argument requires COUNT argument' }
-  // The first few are the nearest, unless any will do.
+  // COUNT without ANY returns the nearest matches, so it implies an order.
   if (given.has('COUNT') && !flags.has('ANY')) order ??= 'ASC'
   return { centre, area, order, count, flags }
 }
@@ -124,7 +126,7 @@ export function readPosition(longitudeText = '', latitudeText = ''): Position | 
   return { error: `ERR invalid longitude,latitude pair ${shown}` }
 }
 
-/** The meters of a unit. */
+/** Returns the length of a unit in meters. */
 export function readUnit(name = ''): number | Refusal {
   return (
     metersPerUnit.get(name.toLowerCase()) ?? {

@@ -23,7 +23,7 @@ const neighbourhood: readonly (readonly [east: number, north: number])[] = [
   [-1, -1],
 ]
 
-/** In degrees. */
+/** A position on the Earth, in degrees. */
 export interface Position {
   readonly longitude: number
   readonly latitude: number
@@ -132,7 +132,10 @@ function levelFor({ latitude }: Position, { isBox, halfWidth, halfHeight }: Shap
   return Math.max(1, Math.min(finestLevel, level))
 }
 
-/** The shape spans most longitudes at its edge towards the pole, and all of them if it contains the pole. */
+/**
+ * Returns a box of coordinates around the shape. The shape spans the most longitudes at its edge towards the pole, and all of
+ * them if it contains the pole.
+ */
 function boundsAround({ longitude, latitude }: Position, { halfWidth, halfHeight }: Shape): Bounds {
   const height = halfHeight / earthRadiusMeters / radiansPerDegree
   const parallel = Math.cos(radians(Math.min(90, Math.abs(latitude) + height)))
@@ -168,7 +171,7 @@ function boundsOf({ column, row, level }: Cell): Bounds {
   }
 }
 
-/** The row has the even bits, and the column the odd ones. */
+/** Returns the number of a cell, in which the row has the even bits and the column the odd ones. */
 function numberOf({ column, row }: Cell): number {
   let number = 0
   for (let bit = finestLevel; bit >= 0; bit--)
@@ -176,7 +179,7 @@ function numberOf({ column, row }: Cell): number {
   return number
 }
 
-/** Bits 0, 2, 4 and so on of 32, side by side. */
+/** Returns bits 0, 2, 4 and so on of a 32-bit word, packed into 16 bits. */
 function evenBits(word: number): number {
   let packed = 0
   for (let bit = 0; bit < 16; bit++) packed |= (word >>> bit) & (1 << bit)

@@ -8,7 +8,7 @@ interface Segment {
   size: number
 }
 
-/** Stars, question marks and classes of one pattern. */
+/** The most stars, question marks and classes in one pattern. */
 const wildcardCountMax = 4_096
 /** Bounds the total size of the inner segments with a `?` or a class. Searching them costs a step per 32 bytes. */
 const wildSizeMax = 1_024
@@ -49,7 +49,7 @@ export class Glob {
   }
 }
 
-/** Undefined if there are too many wildcards. */
+/** Splits a pattern at its stars. Returns undefined if it has too many wildcards. */
 function readSegments(pattern: string): Segment[] | undefined {
   const segments: Segment[] = []
   let segment: Segment = { tokens: [], size: 0 }
@@ -91,7 +91,7 @@ function specialFrom(pattern: string, first: number): number {
   return special.exec(pattern)?.index ?? pattern.length
 }
 
-/** `last` is the position of the `]`. A class without one reaches to the end of the pattern. */
+/** Parses a class such as `[a-z]`. `last` is the position of its `]`; a class without one reaches to the end of the pattern. */
 function readClass(pattern: string, first: number): { readonly set: ByteSet; readonly last: number } {
   const isNegated = pattern[first] === '^'
   const set = new Uint8Array(256).fill(Number(isNegated))
@@ -131,7 +131,7 @@ function endOf(segment: Segment, text: string, first: number): number {
   return Number.POSITIVE_INFINITY
 }
 
-/** Knuth-Morris-Pratt. The worst case of `indexOf` is quadratic. */
+/** Like `endOf`, with Knuth-Morris-Pratt, because the worst case of `indexOf` is quadratic. */
 function endOfLiteral(literal: string, text: string, first: number): number {
   const borders = new Int32Array(literal.length)
   const extend = (size: number, code: number): number => {

@@ -37,7 +37,7 @@ import { distinct } from './set-commands.ts'
  */
 const indexBits = 14
 
-/** For more elements, it is cheaper to decode all registers. */
+/** With more elements than this, PFADD decodes all registers instead of changing them in place. */
 const inPlaceCountMax = 256
 
 const hashedPerStep = 1_024
@@ -58,7 +58,7 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
   PFCOUNT: {
     ...read,
     arity: -2,
-    // It caches the count in the string, which only a leader can do.
+    // PFCOUNT caches the count in the string, which only a leader can do.
     flags: ['quick', 'paused', 'unreplicated'],
     keys: [1, -1, 1],
     run: count,
@@ -93,14 +93,14 @@ function* count(keyspace: Keyspace, keys: readonly string[]): Steps<Reply> {
   return found
 }
 
-/** Most calls add one element that changes nothing. */
+/** PFADD. Most calls add one element that changes nothing, which is checked first and without steps. */
 function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
   const { 0: key = '', 1: element = '' } = args
   const isKnown = args.length === 2 && element.length <= hashedPerStep && isCovered(keyspace, key, element)
   return isKnown ? 0 : addEach(keyspace, key, args.slice(1))
 }
 
-/** True only if the register of the element has its run, or a longer one. */
+/** True only if adding the element would change nothing, because its register has a run that is at least as long. */
 function isCovered(keyspace: Keyspace, key: string, element: string): boolean {
   const { index, run } = registerOf(endHash(mixed(beginHash(element), element, 0, element.length), element))
   const size = keyspace.stringSize(key)
@@ -114,7 +114,7 @@ function isCovered(keyspace: Keyspace, key: string, element: string): boolean {
 
 function* addEach(keyspace: Keyspace, key: string, elements: readonly string[]): Steps<Reply> {
   if (elements.length <= inPlaceCountMax) {
-    // The always-writable database writes a whole string for each range.
+    // Only a consistent database changes a string in place. The always-writable one would write the whole string for each range.
     const hasRanges = keyspace.databases !== undefined
     if (hasRanges && isDense(keyspace.stringRange(key, 0, headerSize), keyspace.stringSize(key)))
       return yield* addInPlace(keyspace, key, elements)
@@ -133,13 +133,13 @@ function* addEach(keyspace: Keyspace, key: string, elements: readonly string[]):
   return 1
 }
 
-/** Undefined unless the key is missing, or has the sparse encoding. */
+/** Returns the registers that are not zero. Undefined if the key exists and does not have the sparse encoding. */
 function usedRegistersAt(keyspace: Keyspace, key: string): UsedRegisters | undefined {
   const value = keyspace.string(key)
   return value === undefined ? [] : usedRegistersOf(value)
 }
 
-/** Most sketches are small, and this visits only their registers that are not zero. */
+/** Adds elements to a sparse sketch. Most sketches are small, and this visits only their registers that are not zero. */
 function* addToSparse(
   keyspace: Keyspace,
   key: string,
@@ -197,7 +197,7 @@ function save(keyspace: Keyspace, key: string, value: string): void {
   keyspace.setString(key, value.slice(0, countOffset) + staleCount + value.slice(headerSize), 'keep')
 }
 
-/** The run is the position of the lowest bit that is set above the index. */
+/** Returns the register that a hash selects with its low bits, and its run: the position of the lowest set bit above those. */
 function registerOf(hash: bigint): { readonly index: number; readonly run: number } {
   const low = Number(BigInt.asUintN(32, hash))
   const run =
@@ -207,7 +207,7 @@ function registerOf(hash: bigint): { readonly index: number; readonly run: numbe
   return { index: low % registerCount, run }
 }
 
-/** Counts from 1. Returns 0 if no bit is set. */
+/** Returns the position of the lowest set bit, counted from 1, or 0 if no bit is set. */
 function lowestBitOf(word: number): number {
   return 32 - Math.clz32(word & -word)
 }
@@ -258,7 +258,7 @@ function wordAt(value: string, first: number): number {
   return word >>> 0
 }
 
-/** `runs` has the run of each register, but may leave out those that are zero. */
+/** Returns the estimated count. `runs` has the run of each register, but may leave out those that are zero. */
 function estimate(runs: ArrayLike<number>): number {
   const counts = new Int32Array(runMax + 2)
   counts[0] = registerCount - runs.length

@@ -13,11 +13,11 @@ import { latin1FromBytes } from '../../base/util/index.ts'
 import type { Refusal } from './command.ts'
 
 export const registerCount = 16_384
-/** The bits of a hash without its index. */
+/** The number of bits of a hash that remain after the index of its register. */
 export const runMax = 50
 
 const [denseMark, sparseMark, earlySparseMark, earlyDenseMark] = ['HYLL\0', 'HYLL\x01', 'HYLLf', 'HYLLa']
-/** The top bit says that no count is cached. */
+/** The header after the encoding byte, for a new string. Its top bit says that no count is cached. */
 const headerRest = `${'\0'.repeat(10)}\x80`
 export const headerSize = 16
 export const countOffset = 8
@@ -27,7 +27,7 @@ const denseSize = (registerCount * 6) / 8
 /** Redis' default of `hll-sparse-max-bytes`. */
 export const sparseSizeMax = 3_000
 const sparseRunMax = 32
-/** A byte of the sparse encoding has at most four registers that are not zero. */
+/** The most non-zero registers of a sparse string: each of its bytes holds at most four. */
 const sparseCountMax = 4 * sparseSizeMax
 const runBits = 6
 
@@ -37,7 +37,7 @@ const corrupted: Refusal = { error: 'INVALIDOBJ Corrupted HLL object detected' }
 /** Raises each of `registers` to that of the string. Returns the error for a string that is no HyperLogLog. */
 export function mergeInto(registers: Uint8Array, value: string): Refusal | undefined {
   const raise = (index: number, run: number): void => {
-    // A client can have written anything there.
+    // Invalid runs and indexes are ignored, because a client can have written any bytes into the string.
     if (run <= runMax + 1 && (registers[index] ?? run) < run) registers[index] = run
   }
   const at = earlySparseMark.length
@@ -57,7 +57,7 @@ export function mergeInto(registers: Uint8Array, value: string): Refusal | undef
   return undefined
 }
 
-/** `header` is the beginning of a string with `size` bytes. */
+/** Whether a string has the dense encoding. `header` is its beginning, and `size` its length. */
 export function isDense(header: string, size: number): boolean {
   return size === headerSize + denseSize && header.startsWith(denseMark)
 }
@@ -80,7 +80,7 @@ function bitsAt(value: string, first: number): number {
   return value.charCodeAt(first) | (value.charCodeAt(first + 1) << 8) | (value.charCodeAt(first + 2) << 16)
 }
 
-/** Returns whether it has exactly all registers. */
+/** Calls `raise` for each non-zero register of a sparse string. Returns whether the string covers exactly all registers. */
 function readSparse(value: string, raise: (index: number, run: number) => void): boolean {
   let [at, index] = [headerSize, 0]
   while (at < value.length && index < registerCount) {
@@ -118,21 +118,21 @@ export function hasHeader(header: string, size: number): boolean {
   return isDense(header, size) || (header.startsWith(sparseMark) && size >= headerSize)
 }
 
-/** The bytes at `countOffset`. */
+/** Returns the bytes at `countOffset` that cache this count. */
 export function encodeCount(count: number): string {
   const bytes = new Uint8Array(headerSize - countOffset)
   new DataView(bytes.buffer).setBigUint64(0, BigInt(count), true)
   return latin1FromBytes(bytes)
 }
 
-/** The bytes at `countOffset` after a change. As in Redis, the old count stays beside its mark. */
+/** Returns the bytes at `countOffset` after a change: as in Redis, the old count with the mark that it is stale. */
 export function staleCountOf(header: string): string {
   return (
     header.slice(countOffset, headerSize - 1) + String.fromCharCode(header.charCodeAt(headerSize - 1) | 0x80)
   )
 }
 
-/** Returns a HyperLogLog with an early encoding in that of Redis. Every other string stays as it is. */
+/** Converts a HyperLogLog from an early encoding to that of Redis. Any other string is returned as it is. */
 export function inRedisEncoding(value: string): string {
   if (!isEarly(value)) return value
   const registers = new Uint8Array(registerCount)
@@ -140,7 +140,7 @@ export function inRedisEncoding(value: string): string {
   return encode(registers)
 }
 
-/** A client's own text can begin with the same letters, so every byte must fit. */
+/** Whether a string has an early encoding. A client's own text can begin with the same letters, so every byte is checked. */
 function isEarly(value: string): boolean {
   const first = earlyDenseMark.length
   if (value.startsWith(earlyDenseMark))
@@ -167,7 +167,7 @@ export function encode(registers: Uint8Array): string {
 /** The registers that are not zero, in order. Each is its index, followed by `runBits` with its run. */
 export type UsedRegisters = number[]
 
-/** Undefined unless the string has the sparse encoding. */
+/** Returns the non-zero registers of a sparse string. Undefined for any other string. */
 export function usedRegistersOf(value: string): UsedRegisters | undefined {
   const used: UsedRegisters = []
   const isSparse = value.startsWith(sparseMark) && value.length >= headerSize
@@ -178,7 +178,7 @@ export function runOf(used: number): number {
   return used & ((1 << runBits) - 1)
 }
 
-/** Returns false if the register has this run or a longer one already. */
+/** Raises a register to `run`. Returns false if it has this run or a longer one already. */
 export function raiseUsed(used: UsedRegisters, index: number, run: number): boolean {
   let at = 0
   while (at < used.length && (used[at] as number) >> runBits < index) at++
@@ -198,7 +198,7 @@ function allRegistersOf(used: UsedRegisters): Uint8Array {
   return registers
 }
 
-/** Undefined if the registers do not fit into this encoding. */
+/** Returns the sparse encoding, or undefined if the registers do not fit into it. */
 function encodeSparse(used: UsedRegisters): string | undefined {
   const codes: number[] = []
   const addZeros = (count: number): void => {

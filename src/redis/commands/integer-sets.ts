@@ -5,7 +5,7 @@ import type { Keyspace } from './keyspace.ts'
 /** Redis' default of `set-max-intset-entries`. */
 export const integerSetCountMax = 512
 
-/** Looks at one member. */
+/** Whether the set could be such a set of integers. It checks only the size and one member. */
 export function mayBeIntegerSet(keyspace: Keyspace, key: string): boolean {
   return keyspace.count(key, 'set') <= integerSetCountMax && isInteger(keyspace.someMember(key) ?? '')
 }
@@ -14,7 +14,7 @@ export function mayBeIntegerSet(keyspace: Keyspace, key: string): boolean {
 export function inIntegerOrder(members: readonly string[]): readonly string[] {
   if (members.length > integerSetCountMax || !members.every(isInteger)) return members
   const numbers = members.map(parseSmallInteger)
-  // A typed array is sorted without calls of a comparison.
+  // Small integers are sorted in a typed array, which calls no comparison function.
   return numbers.includes(undefined)
     ? members.toSorted(compareIntegers)
     : Array.from(new Float64Array(numbers as number[]).sort(), String)
@@ -24,7 +24,7 @@ function isInteger(member: string): boolean {
   return (parseSmallInteger(member) ?? parseInteger(member)) !== undefined
 }
 
-/** Doubles are faster, but cannot tell large neighbours apart. */
+/** Compares as doubles, which is fast, and as `bigint` only where doubles cannot tell two large integers apart. */
 function compareIntegers(one: string, other: string): number {
   return Number(one) - Number(other) || (BigInt(one) < BigInt(other) ? -1 : 1)
 }

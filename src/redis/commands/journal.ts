@@ -5,13 +5,13 @@ import { type CrdtMap, hasValue, type Register, type Update } from '../crdt/inde
 export class TooLargeError extends Error {}
 
 /**
- * One string with its key and field. A request carries less, but a script can build such a string. With its metadata, it must fit
- * into a snapshot chunk of 16 MiB.
+ * The limit for one string together with its key and field. A request carries less, but a script can build such a string. With
+ * its metadata, it must fit into a snapshot chunk of 16 MiB.
  */
 const valueBytesMax = 16 * 1024 * 1024 - 4 * 1024
 /** Bounds the writes of one command, script or transaction. Deletes do not count: the data itself bounds them. */
 const writtenBytesDefault = 512 * 1024 * 1024
-/** Every node allows this much, so most writes skip the budget. */
+/** Every node allows a transaction to write this much, so most writes need not ask the memory budget. */
 const writtenBytesMin = 16 * 1024 * 1024
 /** The overhead of a change besides its strings. */
 export const changeBytes = 64
@@ -28,7 +28,7 @@ export class Journal {
   #bytes = 0
   /** Counts all changes, also those that were undone. */
   changeCount = 0
-  /** Lowers a limit on a node with little memory. */
+  /** Scales a limit in bytes down on a node with little memory. */
   shareOf = (usualBytes: number): number => usualBytes
 
   /** `keep` gets each change that can no longer be undone. */
@@ -37,7 +37,7 @@ export class Journal {
     this.#keep = keep
   }
 
-  /** Errors: `TooLargeError`, only in a transaction. */
+  /** Applies a change. Errors: `TooLargeError`, only in a transaction. */
   change(update: Update): void {
     const { before } = this.#data.merge(update, true)
     this.changeCount++
@@ -47,7 +47,7 @@ export class Journal {
     }
     const at = this.#updates.length - 1
     const last = at >= this.#first ? this.#updates[at] : undefined
-    // A loop of APPEND or SETBIT would otherwise keep each version of its string.
+    // A change of the same register replaces the last one. Otherwise a loop of APPEND or SETBIT would keep each version.
     if (last?.key === update.key && last.part === update.part && last.field === update.field) {
       this.#bytes -= bytesOf(last)
       this.#updates[at] = update
@@ -64,7 +64,7 @@ export class Journal {
     if (this.isTooMuch(this.#bytes)) throw tooMuchWritten()
   }
 
-  /** Whether this is more than one transaction may write. */
+  /** Whether this many bytes are more than one transaction may write. */
   isTooMuch(bytes: number): boolean {
     return isTooMuchWritten(bytes, this.shareOf)
   }
@@ -111,7 +111,7 @@ export function tooMuchWritten(): TooLargeError {
   )
 }
 
-/** 0 for a delete. Among siblings, only the last one counts. */
+/** Returns how much a change counts towards the limit: 0 for a delete. Among siblings, only the last one counts. */
 function bytesOf({ key, field, register }: Update): number {
   if (!hasValue(register)) return 0
   const value = register instanceof LoneValue ? register.value : register.values.at(-1)?.value

@@ -46,7 +46,7 @@ export const keyCommands: Readonly<Record<string, Command>> = {
     ...fastRead,
     arity: 2,
     keyFlags: ['RO'],
-    // The server itself asks for types, to serve blocked clients.
+    // TYPE counts no hits or misses, because the server itself uses it to serve blocked clients.
     isUncounted: true,
     run: (keyspace, { 0: key = '' }) => {
       const type = keyspace.peekType(key)
@@ -154,7 +154,7 @@ function expireWith(unit: string): Command {
     ...ttlUpdate,
     arity: -3,
     flags: ['fast'],
-    // Each option tests the old TTL.
+    // With an option, the result depends on the old TTL, which can differ between nodes.
     merge: (args) => (args.length > 3 ? 'inexact' : 'merged'),
     events: expiresKey,
     run: (keyspace, args) => {
@@ -200,13 +200,13 @@ function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
       if (expiry === undefined) return -2
       if (!Number.isFinite(expiry)) return -1
       const time = measure(expiry, ttlUntil(keyspace, expiry))
-      // The largest expiry is rounded up to a number that clients cannot parse.
+      // As a double, the largest expiry is rounded up to 2^63, which clients cannot parse.
       return time < 2 ** 63 ? time : 2n ** 63n - 1n
     },
   }
 }
 
-/** Slots have about the same number of keys, so each key has about the same chance. */
+/** RANDOMKEY picks a slot, then a key in it. Slots have about the same number of keys, so each key has about the same chance. */
 function* randomKey(keyspace: Keyspace): Steps<Reply> {
   const first = Math.floor(keyspace.random() * slotCount)
   for (const [from, end] of [

@@ -3,10 +3,10 @@ import { decayedFrequency, type Lfu, newKeyFrequency, raisedFrequency } from './
 
 /**
  * When and how often this node has used the keys of an always-writable database. Each key has 32 bits for it: the second of its
- * last use, or under an LFU policy the complement of that minute and its counter.
+ * last use or, under an LFU policy, `~(minute << 8 | counter)`, which is negative.
  */
 export class KeyUses {
-  /** Undefined: uses are not counted. */
+  /** The settings of LFU. If undefined, the frequency of uses is not counted. */
   lfu: Lfu | undefined
   readonly #data: CrdtMap
   readonly #owner: { readonly nowMs: number; random(): number }
@@ -17,7 +17,7 @@ export class KeyUses {
     this.#owner = owner
   }
 
-  /** `isCounted` is false for the further uses of one command. */
+  /** Records a use of a key. `isCounted` is false for the further uses by one command, which do not raise the frequency. */
   touch(key: string, isCounted: boolean): void {
     const { lfu } = this
     if (lfu === undefined) {
@@ -29,7 +29,7 @@ export class KeyUses {
     this.#data.use(key, ~(((this.#second() / 60) << 8) | counter))
   }
 
-  /** An idle time reaches back to the node's first request at most. */
+  /** Sets the idle time and frequency of a key. The idle time cannot reach back before the node's first request. */
   set(key: string, idleSeconds: number, frequency: number = this.frequency(key)): void {
     const second = this.#second()
     this.#data.use(
@@ -61,7 +61,7 @@ export class KeyUses {
     return decayedFrequency(~use & 0xff, this.lfu, Math.floor(this.idleSeconds(key) / 60))
   }
 
-  /** Since the first request of the node. A clock that was set back stops at 0. */
+  /** Returns the seconds since the node's first request, and never less than 0, even if the clock was set back. */
   #second(): number {
     this.#firstMs ??= this.#owner.nowMs
     return Math.max(0, ((this.#owner.nowMs - this.#firstMs) / 1_000) | 0)

@@ -1,7 +1,7 @@
 // The commands of current Redis and Valkey that a Redis port of Quorate lacks. They have no records: a library that looks for a
 // feature in COMMAND must not find it there.
 
-/** Names with their reason. Those of subcommands are written as in COMMAND LIST. */
+/** Names of commands, with the reason why they are missing. Subcommands are written as in COMMAND LIST. */
 const rows: readonly (readonly [names: string, reason: string])[] = [
   [
     'VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM',
@@ -32,10 +32,10 @@ const reasons: ReadonlyMap<string, string> = new Map(
 const modulePrefix = /^(JSON|_?FT|BF|CF|CMS|TOPK|TDIGEST|TS)\./
 const noModules =
   'Quorate leaves out the modules of Redis, such as JSON, search, time series and Bloom filters'
-/** No name is longer. */
+/** No name in this file is longer. */
 const nameSizeMax = 32
 
-/** `name` is in any letter case. Undefined if Quorate knows no reason. */
+/** Returns why Quorate lacks a command, whose `name` is in any letter case. Undefined if it knows no reason. */
 export function whyLeftOut(name: string): string | undefined {
   const upper = name.slice(0, nameSizeMax).toUpperCase()
   return modulePrefix.test(upper) ? noModules : reasons.get(upper)

@@ -17,13 +17,13 @@ const digitCount = 64
 /** Finite numbers are below 2^16384, and multiples of 2^-16445. */
 const [magnitudeMax, exponentMin] = [16_384, -16_445]
 const inputSizeMax = 5_119
-/** Beyond it, any digits give a number out of range. */
+/** With a decimal exponent beyond this, any digits give a number out of range. */
 const decimalExponentMax = 11_000
 const decimalPlaceCount = 17
 const zero: Binary = { digits: 0n, exponent: 0 }
 export const largest: Binary = { digits: 2n ** BigInt(digitCount) - 1n, exponent: magnitudeMax - digitCount }
 
-/** Undefined if the string is no number, or one out of range. */
+/** Parses a number. Undefined if the string is no number, or one out of range. */
 export function parseLongDouble(text: string): LongDouble | undefined {
   if (text.length > inputSizeMax) return undefined
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite'

@@ -22,7 +22,7 @@ export const objectCommands: Readonly<Record<string, Command>> = {
     subcommands: objectSubcommands,
     run: withHelp('OBJECT', objectSubcommands, describe),
   },
-  // The server runs the subcommands that have no key.
+  // Only USAGE runs here. The server runs the subcommands that have no key.
   MEMORY: {
     group: 'server',
     arity: -2,
@@ -44,7 +44,10 @@ export const objectCommands: Readonly<Record<string, Command>> = {
 const [embeddedSizeMax, listpackValueSizeMax, smallCount, listpackMemberCountMax] = [44, 64, 512, 128]
 const listNodeBytesMax = 8 * 1024
 
-/** Tools show the encoding, so this reports Redis's. It says nothing about how Quorate stores the key. */
+/**
+ * OBJECT.
+ * Tools show the encoding, so it reports the one that Redis would use, which says nothing about how Quorate stores the key.
+ */
 function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string[]): Reply {
   const name = what.toLowerCase()
   if (!/^(encoding|freq|idletime|refcount)$/.test(name)) {
@@ -66,7 +69,7 @@ function describe(keyspace: Keyspace, [what = '', key, ...rest]: readonly string
   }
 }
 
-/** MEMORY USAGE. The estimate needs no number of samples. */
+/** MEMORY USAGE. The option SAMPLES is accepted and ignored. */
 function measure(keyspace: Keyspace, [what = '', key, ...options]: readonly string[]): Reply {
   if (!/^usage$/i.test(what)) return { error: 'ERR This Redis command is not allowed from script' }
   if (key === undefined) return { error: "ERR wrong number of arguments for 'memory|usage' command" }
@@ -74,7 +77,7 @@ function measure(keyspace: Keyspace, [what = '', key, ...options]: readonly stri
   return isValid ? (keyspace.describe(key)?.bytes ?? null) : errors.syntax
 }
 
-/** As Redis 7.4 stores a new key with this content. */
+/** Returns the encoding in which Redis 7.4 would store a new key with this content. */
 function encodingOf(keyspace: Keyspace, key: string): string {
   const type = keyspace.peekType(key)
   switch (type) {
@@ -109,7 +112,7 @@ function hasFewShortMembers(keyspace: Keyspace, key: string, type: FieldsName): 
   return keyspace.count(key, type) <= listpackMemberCountMax && hasOnly(keyspace, key, type, isShort)
 }
 
-/** An estimate: a listpack adds about two bytes to each element. */
+/** Whether the elements would fit into one listpack. It is an estimate: a listpack adds about two bytes to each element. */
 function fitsListNode(elements: Iterable<string>): boolean {
   let bytes = 0
   for (const { length } of elements) {

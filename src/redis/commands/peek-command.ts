@@ -1,6 +1,6 @@
-// PEEK, which Redis does not have. It describes a key, as for the web console, and is no access: the key keeps its idle
-// time and frequency, and there is no hit or miss. A command of its own needs no flag on the path of the others, wherever it is
-// forwarded, and can cut long elements before they travel.
+// PEEK, which Redis does not have. It describes a key, as for the web console, and does not count as an access: the key keeps its
+// idle time and frequency, and there is no hit or miss. As a command of its own, it adds no flag to the path of other commands,
+// wherever it is forwarded, and it can cut long elements before they travel.
 //
 //   PEEK key          null | [type, TTL in ms or -1, bytes of memory, length]
 //   PEEK key cursor   the same, then: next cursor, rows, consumer groups as in XINFO GROUPS
@@ -24,7 +24,7 @@ interface Page {
 
 const rowCountMax = 100
 const cellBytesMax = 8 * 1024
-/** Of a string, and about that of the entries of a stream. */
+/** The most bytes in a page of a string, and about the most in a page of a stream's entries. */
 const pageBytesMax = 256 * 1024
 const entryFieldCountMax = 100
 const invalidCursor = { error: 'ERR invalid cursor' }
@@ -61,7 +61,10 @@ function lengthOf(keyspace: Keyspace, key: string, type: Exclude<TypeName, 'stri
   return type === 'stream' ? keyspace.entries(key).count : keyspace.count(key, type)
 }
 
-/** The cursor is a byte of a string, an index of a list or sorted set, a hash as in HSCAN, or the id of an entry. */
+/**
+ * Returns the page at a cursor: a byte offset in a string,
+ * an index in a list or sorted set, a hash as in HSCAN, or an entry's id.
+ */
 function* pageOf(keyspace: Keyspace, key: string, type: TypeName, cursor: string): Steps<Page | undefined> {
   if (type === 'stream') return entriesBefore(keyspace, key, cursor)
   const first = Number(cursor)
@@ -85,7 +88,7 @@ function* pageOf(keyspace: Keyspace, key: string, type: TypeName, cursor: string
   return { next, rows: members.map(({ member, score }) => [member, formatDouble(score)]) }
 }
 
-/** The newest first. A row is the id, the number of fields, and the first fields with their values. */
+/** Returns a page of entries, the newest first. A row is the id, the number of fields, and the first fields with their values. */
 function entriesBefore(keyspace: Keyspace, key: string, cursor: string): Page | undefined {
   const entries = keyspace.entries(key)
   const before = readId(cursor)

@@ -20,7 +20,7 @@ interface Presets {
   readonly overwrite: Write
   /** Replaces a key of any type by a result from other keys, like ZRANGESTORE. */
   readonly storing: Write
-  /** Sets or removes a TTL, like EXPIRE. This one and those below run on a full node. */
+  /** Sets or removes a TTL, like EXPIRE. This preset and those below may run on a full node. */
   readonly ttlUpdate: Write
   /** Removes data without returning it, like HDEL. */
   readonly removal: Write
@@ -49,7 +49,10 @@ export function presets(subject: Pick<Command, 'group' | 'type'>): Presets {
   }
 }
 
-/** For keys that follow a `numkeys` argument at this position, and perhaps a target before it. The command checks their types. */
+/**
+ * Returns the facts for keys that follow a `numkeys` argument at `position`, perhaps after a target key.
+ * The command itself must check their types.
+ */
 export function countedKeys(
   position: number,
   { hasTarget = false }: { readonly hasTarget?: boolean } = {},

@@ -37,7 +37,7 @@ export function* pickRandom(
   return 'error' in pairs ? pairs : { pairs }
 }
 
-/** Distinct members, uniformly chosen. */
+/** Returns up to `count` distinct members, uniformly chosen. */
 export function* randomFields(
   keyspace: Keyspace,
   key: string,

@@ -1,13 +1,13 @@
 import type { Scored } from '../structures/index.ts'
 import { parseFloatArgument } from './numbers.ts'
 
-/** An end of a range: whether a member lies before it. */
+/** An end of a range, as a test whether a member lies before that end. */
 export type Bound = (one: Scored) => boolean
 
 export const notFloat: { readonly error: string } = { error: 'ERR min or max is not a float' }
 export const notLexRange: { readonly error: string } = { error: 'ERR min or max not valid string range item' }
 
-/** `5` includes the score, `(5` does not. `isEnd`: the bound is the last one of the range. */
+/** Parses a bound by score: `5` includes the score, `(5` does not. `isEnd` is true for the upper bound. */
 export function scoreBound(text: string, isEnd: boolean): Bound | undefined {
   const excludes = text.startsWith('(')
   const limit = parseFloatArgument(excludes ? text.slice(1) : text)
@@ -15,7 +15,7 @@ export function scoreBound(text: string, isEnd: boolean): Bound | undefined {
   return excludes === isEnd ? ({ score }) => score < limit : ({ score }) => score <= limit
 }
 
-/** `[a` includes the member, `(a` does not, `-` is before all and `+` after all. */
+/** Parses a bound by member: `[a` includes the member, `(a` does not, `-` is before all and `+` after all. */
 export function memberBound(text: string, isEnd: boolean): Bound | undefined {
   if (text === '-') return () => false
   if (text === '+') return () => true

@@ -21,7 +21,7 @@ import { readId, showId } from './stream-ids.ts'
 
 const never = Number.POSITIVE_INFINITY
 
-/** The value of a key, which later changes leave alone. */
+/** Returns a copy of a key's value, which later changes do not affect. Undefined if the key does not exist. */
 export function* copyValue(keyspace: Keyspace, key: string): Steps<Value | undefined> {
   const type = keyspace.peekType(key)
   switch (type) {
@@ -105,7 +105,7 @@ export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Gro
       if (part.expiresAt !== never) keyspace.fieldExpiries?.set(key, part.field, part.expiresAt)
       break
     case 'entry':
-      // The state follows, and overrides the added count of each entry.
+      // An entry is stored with an added count of 0. The stream's state follows, and overrides that count.
       keyspace.setStreamValue(key, ownId(part.id), pack(['0', ...part.fields]))
       break
     case 'state':

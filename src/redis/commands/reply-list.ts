@@ -2,7 +2,7 @@ import { type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Refusal } from './command.ts'
 
-/** No client could receive a reply that takes this much memory. */
+/** The most memory of a reply. No client could receive a larger one. */
 export const heldBytesMax: number = 128 * 1024 * 1024
 const itemBytes = 16
 
@@ -22,7 +22,7 @@ export class ReplyList {
     return this.#bytes > heldBytesMax
   }
 
-  /** Returns `isFull`. */
+  /** Adds an item, and returns `isFull`. */
   add(item: Reply): boolean {
     this.#items.push(item)
     this.#bytes += bytesOf(item)

@@ -31,7 +31,7 @@ export const scanCommands: Readonly<Record<string, Command>> = {
 }
 
 /**
- * The cursor is the next slot, which is also how other nodes read it. So a reply has whole slots, however large. A key never
+ * SCAN. The cursor is the next slot, and means the same on all nodes. So a reply has whole slots, however large. A key never
  * changes its slot, so a full scan finds each key that existed throughout.
  */
 function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]): Steps<Reply> {
@@ -62,7 +62,7 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
   return found.isFull ? found.reply : [slot >= slotCount ? '0' : `${slot}`, found.reply]
 }
 
-/** `detailOf` gives what follows each field. */
+/** Returns the record of HSCAN, SSCAN or ZSCAN. `detailOf` returns what follows each field in the reply. */
 function scanWith(
   part: FieldsName,
   detailOf?: (keyspace: Keyspace, key: string, field: string) => string,
@@ -111,7 +111,10 @@ function* showHash(keyspace: Keyspace, key: string, isOnlyNames: boolean, out: R
   return endWithin(out)
 }
 
-/** The cursor is the next hash. A field's hash never changes, so a full scan finds each field that existed throughout. */
+/**
+ * Returns a page of fields and the next cursor, which is a hash. A field's hash never changes, so a full scan finds each field
+ * that existed throughout.
+ */
 export function* fieldsFrom(
   keyspace: Keyspace,
   key: string,
@@ -126,7 +129,7 @@ export function* fieldsFrom(
   const order = yield* keyspace.byHash(key, part)
   const first = order.countBefore(({ hash }) => hash < cursor)
   const last = order.at(Math.min(first + count, order.count) - 1)
-  // Includes all fields with the same hash, because the next call begins after it.
+  // The page includes all fields with the last hash, because the next call begins after that hash.
   const end = last === undefined ? first : order.countBefore(({ hash }) => hash <= last.hash)
   return {
     fields: yield* mapInSteps(yield* stepsOf(sliceInSteps(order, first, end)), ({ field }) => field),
@@ -175,7 +178,7 @@ function readOptions(options: readonly string[], part?: FieldsName): ScanOptions
   return glob !== undefined && 'error' in glob ? glob : { count, glob, type, isOnlyNames }
 }
 
-/** Each option has a value, and the last pattern counts. */
+/** Returns the pattern of a SCAN request, or '' if it has none. Each option has a value, and the last MATCH counts. */
 function patternOfScan([, , ...options]: readonly string[]): string {
   let pattern = ''
   for (let i = 0; i < options.length; i += 2)

@@ -4,17 +4,23 @@ import { type ParsedPop, parseMove, parseMultiPop, parsePop } from './blocking-p
 import type { Args, Facts, KeyRange, Permission } from './facts.ts'
 import { countedKeys } from './presets.ts'
 
-/** Only the role root may run it, unless it has `needs`, `parsePop`, or the flag `anyUser` or `noLogin`. */
+/**
+ * The record of such a command.
+ * Only the role root may run it, unless it has `needs`, `parsePop`, or the flag `anyUser` or `noLogin`.
+ */
 export interface ServerCommand extends Facts {
   /** Selects the code that executes it. A `session` command uses only its connection and the state of this node. */
   readonly kind: 'session' | 'blocking' | 'script' | 'publish' | 'pubsub' | 'wait'
   /** The keys or shard channels that decide its slot in the sharded database. */
   readonly slotKeys?: KeyRange
-  /** A blocking pop in terms of non-blocking ones. It gets the arguments after the name. */
+  /** Translates a blocking pop into non-blocking ones. It gets the arguments after the name. */
   readonly parsePop?: (args: readonly string[]) => ParsedPop
-  /** Why Quorate refuses it. An OK would make an operator believe in something that has not happened. */
+  /** Why Quorate refuses the command. An OK would make an operator believe in something that has not happened. */
   readonly refusal?: string
-  /** Whether the slow log and MONITOR hide this argument. Also for refused requests: their passwords may be valid elsewhere. */
+  /**
+   * Whether the slow log and MONITOR hide this argument.
+   * That also holds for refused requests, whose passwords may be valid elsewhere.
+   */
   readonly isSecret?: (args: Args, at: number) => boolean
 }
 
@@ -163,7 +169,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     flags: ['anyUser'],
     isSecret: (args, at) => isOption(args, at - 1, /^(requirepass|masterauth|masteruser|tls-.*-pass)$/i),
     subcommands: [
-      // Libraries read settings when they connect, and none is secret.
+      // Any user may read the settings: libraries do so when they connect, and none is secret.
       [-3, 'GET <pattern> [<pattern> ...]', 'Returns the settings that match.', 'admin', 'anyUser'],
       [2, 'RESETSTAT', 'Resets the counters of INFO.', 'admin'],
       [2, 'REWRITE', 'Has nothing to do: settings are stored when they are set.', 'admin'],
@@ -230,7 +236,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     ],
   },
   ROLE: { ...server, categories: ['admin'], arity: 1, flags: ['fast', 'dangerous', 'anyUser'] },
-  // Other nodes and the clients of other protocols need this process.
+  // SHUTDOWN is refused, because other nodes and the clients of other protocols need this process.
   SHUTDOWN: { ...server, arity: -1, flags: ['admin', 'noMulti'], refusal: 'stop the process of the member' },
   SAVE: { ...server, arity: -1, flags: ['admin', 'noMulti'] },
   BGSAVE: { ...server, arity: -1, flags: ['admin'] },
@@ -316,7 +322,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     flags: ['anyUser', 'atLeader'],
     subcommands: [
       [-3, 'EXISTS <sha1> [<sha1> ...]', 'Tells which scripts are cached.'],
-      // All users share the cache.
+      // FLUSH needs the role root, because all users share the cache.
       [-2, 'FLUSH [ASYNC|SYNC]', 'Empties the cache.', 'root', 'leased'],
       [2, 'KILL', 'Ends and undoes a script that has passed busy-reply-threshold.'],
       [3, 'LOAD <script>', 'Caches a script and returns its SHA-1.'],
@@ -328,7 +334,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     ...scripting,
     arity: -2,
     flags: ['anyUser', 'atLeader'],
-    // A library runs with the permissions of each caller, and its code may hold secrets.
+    // Changes and DUMP need the role root: a library runs with the permissions of each caller, and its code may hold secrets.
     subcommands: [
       [3, 'DELETE <library>', 'Deletes a library.', 'root', 'paused'],
       [2, 'DUMP', 'Returns all libraries as one payload.', 'root'],
@@ -366,7 +372,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
   },
 }
 
-/** By their names in upper case. */
+/** The records of the server commands, by their names in upper case. */
 export const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(Object.entries(records))
 
 function readsChannels(args: Args): Permission {

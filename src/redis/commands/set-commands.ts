@@ -23,9 +23,9 @@ import { showAllFields, showEach } from './shown-items.ts'
 type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
 
 const lookupsPerStep = 16
-/** Redis keeps the members of a larger set in no order, so a program cannot rely on one. */
+/** Up to this many members, Redis keeps a set in the order of insertion. A program cannot rely on the order of a larger one. */
 const orderedCountMax = 128
-/** To look a member up takes as long as to pass so many. */
+/** Looking a member up takes as long as passing over this many in a merge of two sets. */
 const passesPerLookup = 16
 
 const { read, fastRead, insertion, storing, removal, extraction, transfer } = presets({
@@ -131,7 +131,7 @@ function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[])
   return count === undefined ? (popped[0] ?? null) : { set: popped }
 }
 
-/** The key for the result may have any type: it is replaced. */
+/** Returns the record of a command that stores its result. The destination may have any type, because it is replaced. */
 function storeWith(event: string, combine: Combine): Command {
   return {
     ...storing,
@@ -171,7 +171,7 @@ function* union(keyspace: Keyspace, keys: readonly string[]): Steps<readonly str
   return yield* mapInSteps(all, String)
 }
 
-/** The remaining members are never more than the next set has, so the work is at most the size of all sets. */
+/** Returns the common members. It starts from the smallest set and only filters, so the work is at most the size of all sets. */
 function* intersection(keyspace: Keyspace, keys: readonly string[]): Steps<readonly string[]> {
   const sets = yield* mapInSteps(
     keys.length === 2 && keys[0] !== keys[1] ? keys : yield* distinct(keys),

@@ -1,4 +1,4 @@
-// Writes the items of a collection into a reply. The functions on strings are for a keyspace that has no bytes to copy.
+// Writes the items of a collection into a reply. The `...Texts` functions are for a keyspace that holds strings, not bytes.
 import { afterSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply, ReplySink } from '../codec/index.ts'
 import type { ScoreOrder } from '../structures/index.ts'
@@ -12,9 +12,9 @@ import {
 } from './keyspace.ts'
 import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
-/** So many strings are made in one step. */
+/** The most items that a `...Texts` function reads in one step. */
 const pageSize = 32
-/** So many items are looked up or copied in one step. */
+/** The most items that `showEach` looks up or copies in one step. */
 const shownPerStep = 128
 
 export function isTooLarge(out: ReplySink): boolean {
@@ -26,7 +26,7 @@ export function endWithin(out: ReplySink): Reply {
   return isTooLarge(out) ? replyTooLarge : out.end()
 }
 
-/** Ends a reply with `count` items. `show` writes some from the given one on, and returns how many. */
+/** Writes `count` items in steps, and returns the reply. `show` writes some from the given index on, and returns how many. */
 export function showAll(
   out: ReplySink,
   count: number,
@@ -46,7 +46,7 @@ function* showRest(
   return endWithin(out)
 }
 
-/** The list with one item for each argument from `first` on, which `show` writes. */
+/** Returns a list or set with one item for each argument from `first` on. `show` writes that item. */
 export function showEach(
   args: readonly string[],
   first: number,

@@ -64,7 +64,7 @@ const shownCountMax = 5_000_000
 /** Bounds the total size of the key names that the patterns expand to. */
 const namedBytesMax = 512 * 1024 * 1024
 
-/** A sort with a small limit holds so many items before it drops the highest. */
+/** A sort with a small LIMIT collects at least this many items before it drops the highest. */
 const heldCountMin = 512
 
 type SortedType = 'list' | 'set' | 'sortedSet'
@@ -75,7 +75,7 @@ interface Item {
   readonly number: number
 }
 
-/** `args`: those after the key. */
+/** Parses the options of SORT. `args` are the arguments after the key. */
 function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
   let options: SortOptions = {
     by: undefined,
@@ -108,7 +108,7 @@ function readSortOptions(args: readonly string[], mayStore: boolean): SortOption
   return { ...options, shown }
 }
 
-/** With a pattern, the request can read any key. */
+/** Returns the source and the target. Undefined if the request is malformed, or has a pattern by which it can read any key. */
 function findKeys([, key = '', ...args]: Args): Args | undefined {
   const options = readSortOptions(args, true)
   if ('error' in options || options.by?.includes('*') || options.shown.some((one) => one.includes('*')))
@@ -116,7 +116,7 @@ function findKeys([, key = '', ...args]: Args): Args | undefined {
   return options.target === undefined ? [key] : [key, options.target]
 }
 
-/** The source and the target, whatever patterns there are. */
+/** Returns the source and the target for COMMAND GETKEYS, even if the request has patterns. */
 function listKeys(args: Args): Args {
   const store = args.findLastIndex((arg, at) => at > 1 && /^store$/i.test(arg))
   return [args[1] ?? '', ...(store < 0 ? [] : args.slice(store + 1, store + 2))]
@@ -168,9 +168,9 @@ function* choose(
   const count = keyspace.count(key, type)
   const first = Math.min(count, Math.max(0, limit[0]))
   const end = limit[1] < 0 ? count : Math.min(count, first + limit[1])
-  // A pattern without a star is the same for all: it means that the order does not matter.
+  // A BY pattern without a star names the same key for all elements, and so means that nothing is sorted.
   if (by?.includes('*') === false) {
-    // Scripts and STORE need an order that does not depend on the node.
+    // A set is sorted anyway, because scripts and STORE need an order that does not depend on the node.
     if (type === 'set')
       return (yield* lowest(keyspace.fields(key, type), String, compareStrings, end)).slice(first)
     const view = type === 'list' ? keyspace.elements(key) : membersOf(keyspace.order(key))
@@ -199,7 +199,7 @@ function membersOf(order: ScoreOrder): Pick<ListView, 'slice'> {
   return { slice: (first, end) => order.slice(first, end).map(({ member }) => member) }
 }
 
-/** The first `count` items of a stable sort. Its memory follows that number, and not that of the elements. */
+/** Returns the first `count` items of a stable sort. Its memory depends on `count`, not on the number of elements. */
 function* lowest<One>(
   elements: Iterable<string>,
   read: (element: string) => One,
@@ -238,7 +238,9 @@ function compareStrings(one: string | undefined, other: string | undefined): num
   return one === undefined || (other !== undefined && one < other) ? -1 : 1
 }
 
-/** `#` is the element, `name:*` a string, and `name:*->field` a field of a hash. */
+/**
+ * Returns the value that a pattern names for an element: `#` the element, `name:*` a string, `name:*->field` a field of a hash.
+ */
 function lookUp(keyspace: Keyspace, pattern: string, element: string): string | undefined {
   if (pattern === '#') return element
   const star = pattern.indexOf('*')

@@ -92,7 +92,7 @@ function* store(
   return result.scores.size
 }
 
-/** `args`: how many keys, the keys, and then options. */
+/** Parses a request and computes its result. `args` are the number of keys, the keys, and then the options. */
 function* calculate(
   keyspace: Keyspace,
   [count = '', ...args]: readonly string[],
@@ -171,7 +171,9 @@ function readOptions(
   return { weights: weights as readonly number[], join, isCounted }
 }
 
-/** The members of a plain set have the score 1. Undefined for one that is not there. */
+/**
+ * Returns a member's weighted score in a source, or undefined if it is not there. The members of a plain set have the score 1.
+ */
 function scoreIn(
   keyspace: Keyspace,
   { key, type, weight, isCounted }: Source,
@@ -184,7 +186,7 @@ function scoreIn(
   return Number.isNaN(score * weight) ? 0 : score * weight
 }
 
-/** Redis begins with the smallest, and the rounding of a sum depends on the order. */
+/** Sorts the sources by size, as Redis does, because the rounding of a sum depends on the order. */
 function bySize(sources: readonly Source[]): Steps<Source[]> {
   return sortInSteps(sources, (one, other) => one.count - other.count)
 }

@@ -18,7 +18,7 @@ const { read, fastRead, update, change, removal, extraction } = presets({
   group: 'sortedset',
   type: 'sortedSet',
 })
-/** The command checks the type itself, because Redis reports a wrong count first. */
+/** ZPOPMIN and ZPOPMAX check the type themselves, because Redis reports a wrong count before a wrong type. */
 const popping = { ...extraction, type: undefined, flags: ['fast'], merge: 'inexact' } as const
 
 export const sortedSetCommands: Readonly<Record<string, Command>> = {
@@ -162,7 +162,7 @@ function* popFirst(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   return [key, yield* mapInSteps(popped, ({ member, score }) => [member, { double: score }])]
 }
 
-/** Removes members from an end. The one at the end comes first. */
+/** Removes up to `count` members from one end, and returns them with the outermost first. */
 function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number): Steps<readonly Scored[]> {
   const order = keyspace.order(key)
   const first = isLast ? Math.max(0, order.count - count) : 0
@@ -172,7 +172,7 @@ function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number):
   return taken
 }
 
-/** One member without options needs no steps. */
+/** ZADD. A single member without options needs no steps. */
 export function addScore(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
   const score = args.length === 3 ? parseFloatArgument(args[1] as string) : undefined
   if (score === undefined) return addScores(keyspace, args)
@@ -229,7 +229,7 @@ function isAllowed(options: ReadonlySet<string>, before: number | undefined, sco
   )
 }
 
-/** For ZADD and GEOADD. Each option but CH makes the effect depend on the old score. */
+/** Returns the merge class of ZADD or GEOADD. Each option except CH makes the effect depend on the old score. */
 export function mergeOfScores(args: Args): MergeClass {
   const option = args[/^ch$/i.test(args[2] ?? '') ? 3 : 2] ?? ''
   return args.length > 3 && /^(nx|xx|gt|lt|incr)$/i.test(option) ? 'inexact' : 'merged'

@@ -32,7 +32,7 @@ import { nameProblem } from './stream-requests.ts'
 const attemptsPerClaim = 10
 
 const { read, update } = presets({ group: 'stream', type: 'stream' })
-/** A consumer needs these in order to remove entries, so they run on a full node. */
+/** The facts of the commands that a consumer needs in order to remove entries. They may run on a full node. */
 const consuming = { ...update, flags: ['fast'], mayGrow: false, merge: 'none' } as const
 const claims: EventRule = {
   sources: firstKey,
@@ -72,7 +72,7 @@ function* listPending(keyspace: Keyspace, [key = '', group = '', ...args]: reado
   const deliveries = consumer === undefined ? found.deliveries : found.consumers.get(consumer)?.deliveries
   const shown: Reply[] = []
   const { nowMs } = keyspace
-  // Blocked consumers that claim ask this often, and their group has the index.
+  // A shortcut for the frequent polls of blocked consumers that claim: their group has the index by time.
   const oldest = found.byTime?.at(0)
   if (oldest !== undefined && !isIdle(oldest, nowMs, idleMs)) return []
   for (const one of deliveriesFrom(deliveries, start)) {
@@ -102,7 +102,7 @@ function summary({ deliveries, consumers }: StreamGroup): Reply {
 
 const batchSize = 16
 
-/** From an id on. The caller may change or remove those that it has got. */
+/** Yields the deliveries from an id on. The caller may change or remove those that it has got. */
 function* deliveriesFrom(
   deliveries: StreamGroup['deliveries'] | undefined,
   start: string,
@@ -240,7 +240,7 @@ interface Claim {
   readonly count: number
 }
 
-/** XREADGROUP CLAIM: the entries that have been idle longest come first. As in Redis, deleted ones stay pending. */
+/** Claims idle entries for XREADGROUP CLAIM, the longest idle first. As in Redis, deleted entries stay pending. */
 export function* claimIdle(
   keyspace: Keyspace,
   name: GroupName,

@@ -93,7 +93,7 @@ function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
   )
 }
 
-/** Returns the id of the new entry. */
+/** Appends an entry, trims the stream, and returns the id of the new entry. */
 function append(keyspace: Keyspace, key: string, options: TrimOptions): string | Refusal | Steps<string> {
   const state = stateOf(keyspace, key)
   const next = idAfter(state.lastId, options.rest[0] ?? '', keyspace.nowMs)
@@ -178,7 +178,7 @@ function setLastId(keyspace: Keyspace, [key = '', last = '', ...options]: readon
   if (entries.count > (addedCount ?? entries.count)) {
     return { error: 'ERR The entries_added specified in XSETID is smaller than the target stream length' }
   }
-  // As in Redis, 0-0 changes nothing.
+  // As in Redis, MAXDELETEDID 0-0 changes nothing.
   if (deletedId === undefined || deletedId === firstId) deletedId = state.deletedId
   saveState(keyspace, key, { lastId: id, addedCount: addedCount ?? state.addedCount, deletedId })
   return ok

@@ -20,13 +20,13 @@ import {
 
 interface Deletion {
   readonly policy: ReferencePolicy
-  /** As the client has sent them. */
+  /** The ids as the client has sent them. */
   readonly ids: readonly string[]
 }
 
 /** The replies for one id. */
 const [notFound, deleted, stillNeeded] = [-1, 1, 2]
-/** DELREF and ACKED look for each id in each group. */
+/** The most lookups of one request. With DELREF and ACKED, each id is looked up in each group. */
 const lookupCountMax = 10_000_000
 
 const { removal } = presets({ group: 'stream', type: 'stream' })
@@ -60,7 +60,7 @@ function* remove(keyspace: Keyspace, [key = '', ...args]: readonly string[]): St
   return yield* deleteEntries(keyspace, key, new Set(ids))
 }
 
-/** With a group, it acknowledges each id first, and leaves those alone that are not pending there. */
+/** XDELEX, or with a group XACKDEL, which acknowledges each id first and skips those that are not pending in that group. */
 function* removeByPolicy(
   keyspace: Keyspace,
   key: string,
@@ -96,7 +96,7 @@ function* removeByPolicy(
   return codes
 }
 
-/** Returns how many of them existed. */
+/** Deletes the entries with these ids, and returns how many existed. */
 function* deleteEntries(keyspace: Keyspace, key: string, ids: ReadonlySet<string>): Steps<number> {
   const removed = yield* filterInSteps(ids, (id) => keyspace.has(key, 'stream', id))
   if (removed.length === 0) return 0
@@ -108,7 +108,7 @@ function* deleteEntries(keyspace: Keyspace, key: string, ids: ReadonlySet<string
   return removed.length
 }
 
-/** `[policy] IDS count id...`, in either order. */
+/** Parses `[policy] IDS count id...`. The policy may also follow the ids. */
 function readDeletion(args: readonly string[]): Deletion | Refusal {
   let policy: ReferencePolicy | undefined
   let ids: readonly string[] | undefined

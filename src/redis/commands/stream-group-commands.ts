@@ -18,7 +18,7 @@ import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 import { type SubcommandRow, withHelp } from './subcommands.ts'
 
-/** How many arguments follow the name of the group, at least. */
+/** For each subcommand, the least number of arguments after the name of the group. */
 const argumentCounts: Readonly<Record<string, number>> = {
   CREATE: 1,
   SETID: 1,
@@ -95,7 +95,7 @@ interface GroupOptions {
 
 const noOptions: GroupOptions = { makesStream: false, readCount: undefined }
 
-/** Undefined if there is an unknown one. */
+/** Parses the options of CREATE and SETID. Undefined if there is an unknown option. */
 function readGroupOptions(args: readonly string[], isNew: boolean): GroupOptions | Refusal | undefined {
   let { makesStream, readCount } = noOptions
   for (let i = 0; i < args.length; i++) {
@@ -115,7 +115,7 @@ function create(keyspace: Keyspace, name: GroupName, arg: string, { readCount }:
   const state = stateOf(keyspace, name.key)
   const id = arg === '$' ? state.lastId : readId(arg)
   if (id === undefined) return noId
-  // A stream exists as soon as it has a state.
+  // Saving a state creates the stream, for MKSTREAM.
   if (keyspace.typeOf(name.key) === undefined) saveState(keyspace, name.key, state)
   if (findGroup(keyspace, name) !== undefined)
     return { error: 'BUSYGROUP Consumer Group name already exists' }

@@ -26,10 +26,12 @@ interface GroupState {
   readonly readCount: number | undefined
 }
 
-/** An attempt that finds nothing is stored at most so often, so a consumer that polls in a loop does not flood the log. */
+/**
+ * An attempt that finds nothing is stored at most once in this time, so a consumer that polls in a loop does not flood the log.
+ */
 const attemptResolutionMs = 50
 
-/** Undefined if there is no such group. */
+/** Returns a consumer group, or undefined if there is none with this name. */
 export function findGroup(keyspace: Keyspace, { key, group }: GroupName): StreamGroup | undefined {
   const found = keyspace.groups(key).get(group)
   return found?.value === undefined ? undefined : found
@@ -44,7 +46,7 @@ export function saveGroup(keyspace: Keyspace, { key, group }: GroupName, state: 
   keyspace.setStreamValue(key, groupField(group), pack([state.lastId, `${state.readCount ?? ''}`]))
 }
 
-/** The consumer has tried to read or claim. This creates it. */
+/** Records that a consumer has tried to read or claim. It creates the consumer if needed. */
 export function noteAttempt(keyspace: Keyspace, { key, group }: GroupName, consumer: string): void {
   const [field, { nowMs }] = [consumerField(group, consumer), keyspace]
   const value = keyspace.streamValue(key, field)
@@ -53,14 +55,14 @@ export function noteAttempt(keyspace: Keyspace, { key, group }: GroupName, consu
   keyspace.setStreamValue(key, field, encodeConsumer({ seenMs: nowMs, activeMs: before?.activeMs }))
 }
 
-/** An entry has become pending for the consumer. This creates it. */
+/** Records that an entry has become pending for a consumer. It creates the consumer if needed. */
 export function noteDelivery(keyspace: Keyspace, { key, group }: GroupName, consumer: string): void {
   const [field, { nowMs }] = [consumerField(group, consumer), keyspace]
   const value = encodeConsumer({ seenMs: nowMs, activeMs: nowMs })
   if (keyspace.streamValue(key, field) !== value) keyspace.setStreamValue(key, field, value)
 }
 
-/** Returns the number of its pending entries, which are dropped. */
+/** Removes a consumer with its pending entries, and returns their number. */
 export function* removeConsumer(
   keyspace: Keyspace,
   { key, group }: GroupName,
@@ -74,7 +76,7 @@ export function* removeConsumer(
   return ids.length
 }
 
-/** Returns whether it was there. */
+/** Removes a group with its consumers and pending entries. Returns whether it existed. */
 export function* removeGroup(keyspace: Keyspace, name: GroupName): Steps<boolean> {
   const found = findGroup(keyspace, name)
   if (found === undefined) return false
@@ -108,16 +110,17 @@ export function countsOf(keyspace: Keyspace, key: string): Counted {
   return { ...stateOf(keyspace, key), count: entries.count, firstEntry: entries.ids(0, 1)[0] ?? firstId }
 }
 
-/** The state of a group that has passed one more entry. */
+/** Returns the state of a group after it has read one more entry, the one with this id. */
 export function afterEntry(stream: Counted, { lastId: last, readCount }: GroupState, id: string): GroupState {
-  // The end of the stream corrects any count, also a wrong one in stored data.
+  // At the end of the stream the count is known, which also corrects a wrong one in stored data.
   if (id === stream.lastId) return { lastId: id, readCount: stream.addedCount }
-  // Before the first entry, trimming may have removed some that the group has not counted.
+  // The count cannot simply rise while the group is before the first entry:
+  // trimming may have removed entries that it has not counted.
   const isCounted = readCount !== undefined && last >= stream.firstEntry && !hasDeletedFrom(stream, last)
   return { lastId: id, readCount: isCounted ? readCount + 1 : countThrough(stream, id) }
 }
 
-/** How many entries the group has not read. Undefined if deleted entries hide that. */
+/** Returns how many entries the group has not read. Undefined if deleted entries make that unknown. */
 export function lagOf(stream: Counted, { lastId: last, readCount }: GroupState): number | undefined {
   if (stream.count === 0) return 0
   if (last < stream.firstEntry && stream.deletedId < stream.firstEntry) return stream.count
@@ -130,7 +133,10 @@ function hasDeletedFrom({ deletedId }: Counted, id: string): boolean {
   return deletedId !== firstId && id <= deletedId
 }
 
-/** How many entries were added up to an id, if the stream has some. As in Redis, undefined between those that still exist. */
+/**
+ * Returns how many entries were added up to an id, in a stream that is not empty. As in Redis, that is known only at the ends of
+ * the stream, and is undefined elsewhere.
+ */
 function countThrough(stream: Counted, id: string): number | undefined {
   const { lastId: last, addedCount, deletedId, count, firstEntry } = stream
   if (id < deletedId) return undefined

@@ -20,7 +20,7 @@ import { noId, partsOf, readId, showId } from './stream-ids.ts'
 
 export interface Idempotency {
   readonly producer: string
-  /** Undefined for IDMPAUTO. */
+  /** The id that the client has sent. Undefined for IDMPAUTO, which derives one from the entry. */
   readonly idempotentId: string | undefined
 }
 
@@ -28,7 +28,7 @@ type State = Omit<Deduplication, 'producers'>
 
 const stateField = 'P'
 const idSizeMax = 1_024
-/** Each new id removes up to so many that have expired. */
+/** Each new id removes up to this many expired ones. */
 const sweptCountMax = 16
 const settings = new Map<string, { name: 'seconds' | 'countMax'; max: number; unit: string }>([
   ['IDMP-DURATION', { name: 'seconds', max: 86_400, unit: 'seconds' }],
@@ -68,7 +68,7 @@ export function* appendOnce(
 ): Steps<string | Refusal> {
   const ownId = idempotentId ?? (yield* ownDigestOf(fields))
   let known = find(keyspace, key, producer, ownId)
-  // The first try may have reached Redis, or come here in a payload.
+  // The stream may know the entry by the digest of Redis, if the first try went to Redis and its data was copied here.
   if (idempotentId === undefined && keyspace.producers(key)?.mayHaveRedisDigests === true)
     known ??= find(keyspace, key, producer, yield* redisDigestOf(fields))
   if (known !== undefined) {
@@ -120,7 +120,7 @@ function hasExpired({ nowMs }: Keyspace, { seconds }: State, { atMs }: Pick<Prod
   return nowMs - atMs > 1_000 * seconds
 }
 
-/** For XINFO STREAM. A stream that has never used the feature has the fields of Redis 7. */
+/** Returns the fields for XINFO STREAM. A stream that has never used the feature adds none, so its reply is that of Redis 7. */
 export function describeIdempotency(keyspace: Keyspace, key: string): readonly Reply[] {
   if (keyspace.streamValue(key, stateField) === undefined) return []
   const [state, producers] = [stateOf(keyspace, key), keyspace.producers(key)]
@@ -134,7 +134,7 @@ export function describeIdempotency(keyspace: Keyspace, key: string): readonly R
   ]
 }
 
-/** For DUMP. Undefined if the stream has never used the feature. */
+/** Returns a stream's idempotent ids and settings for DUMP. Undefined if the stream has never used the feature. */
 export function* copyDeduplication(keyspace: Keyspace, key: string): Steps<Deduplication | undefined> {
   if (keyspace.streamValue(key, stateField) === undefined) return undefined
   const state = stateOf(keyspace, key)
@@ -155,14 +155,17 @@ export function* copyDeduplication(keyspace: Keyspace, key: string): Steps<Dedup
   return { ...state, producers }
 }
 
-/** Redis derives another id from the same fields. Without the entry, only Quorate will recognise a retry. */
+/**
+ * Converts a digest of IDMPAUTO to the one that Redis derives from the same fields. That needs the entry; if it is gone, the id
+ * stays as it is, and only Quorate will recognise a retry.
+ */
 function* asInRedis(idempotentId: string, entry: StreamEntry | undefined): Steps<string> {
   if (entry === undefined || !/^[0-9a-f]{32}$/.test(idempotentId)) return idempotentId
   const fields = unpack(entry.value).slice(1)
   return idempotentId === (yield* ownDigestOf(fields)) ? yield* redisDigestOf(fields) : idempotentId
 }
 
-/** Why RESTORE cannot store it. */
+/** Returns the error if RESTORE cannot store this state. */
 export function deduplicationProblem(state: Deduplication): Refusal | undefined {
   const isInRange = [...settings.values()].every(({ name, max }) => state[name] >= 1 && state[name] <= max)
   if (!isInRange) return { error: 'ERR Bad data format' }
@@ -175,7 +178,7 @@ export function deduplicationProblem(state: Deduplication): Refusal | undefined 
   return undefined
 }
 
-/** For RESTORE. */
+/** Stores the idempotent ids and settings of a payload, for RESTORE. */
 export function* addDeduplication(keyspace: Keyspace, key: string, state: Deduplication): Steps<void> {
   let sequence = 0
   for (const { name, ids } of state.producers) {
@@ -189,7 +192,7 @@ export function* addDeduplication(keyspace: Keyspace, key: string, state: Dedupl
   saveState(keyspace, key, { ...state, addedCount: Math.max(state.addedCount, sequence) })
 }
 
-/** As in Redis, the id of an entry from another server tells its age. */
+/** Returns the id and time for an entry from another server. As in Redis, the time is taken from the id. */
 function copied({ nowMs }: Keyspace, id: string): Pick<Production, 'id' | 'atMs'> {
   return { id, atMs: Math.min(nowMs, Number(partsOf(id)[0])) }
 }
@@ -206,7 +209,8 @@ function* record(
   if ('error' in idempotency) return idempotency
   if (!keyspace.has(key, 'stream', id)) return { error: 'ERR No such message in stream' }
   const known = find(keyspace, key, producer, idempotentId)
-  // The source of an import may have forgotten the id a moment before this server would.
+  // A later entry replaces a known one,
+  // because the source of an import may have forgotten the id a moment before this server would.
   if (known === undefined || known.id < id)
     yield* remember(keyspace, key, { producer, idempotentId }, copied(keyspace, id))
   else if (known.id !== id)
@@ -214,7 +218,7 @@ function* record(
   return ok
 }
 
-/** As in Redis, a changed setting makes the stream forget all ids. */
+/** XCFGSET. As in Redis, a changed setting makes the stream forget all ids. */
 function* configure(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
   if (keyspace.typeOf(key) === undefined) return errors.noKey
   if (args.length === 0) return { error: 'ERR At least one parameter must be specified' }

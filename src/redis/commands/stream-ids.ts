@@ -23,7 +23,10 @@ function letterOf(digits: string): string {
   return String.fromCharCode(96 + digits.length)
 }
 
-/** `join` makes a flat string. A concatenation would be a tree of parts, which each reader has to flatten. */
+/**
+ * Returns an id in the sortable form.
+ * `join` makes a flat string, while a concatenation would be a rope that readers must flatten.
+ */
 export function idOf([ms, number]: Parts): string {
   return [letterOf(ms), ms, letterOf(number), number].join('')
 }
@@ -33,13 +36,13 @@ export function partsOf(id: string): Parts {
   return [id.slice(1, end), id.slice(end + 1)]
 }
 
-/** The form that clients use. */
+/** Returns an id in the form that clients use. */
 export function showId(id: string): string {
   const end = id.charCodeAt(0) - 95
   return `${id.slice(1, end)}-${id.slice(end + 1)}`
 }
 
-/** `missing`: the second number of an id that has only the first. Undefined if the string is no id. */
+/** Parses an id, or returns undefined. If the text has only the milliseconds, `missing` gives the sequence number. */
 export function readId(text: string, missing: '0' | 'largest' = '0'): string | undefined {
   const dash = text.indexOf('-')
   const ms = readNumber(dash < 0 ? text : text.slice(0, dash))
@@ -47,7 +50,7 @@ export function readId(text: string, missing: '0' | 'largest' = '0'): string | u
   return ms === undefined || number === undefined ? undefined : idOf([ms, number])
 }
 
-/** Also takes `-` for the first and `+` for the last possible id. */
+/** Like `readId`, but also takes `-` for the first and `+` for the last possible id. */
 export function readLooseId(text: string): string | undefined {
   return text === '-' ? firstId : text === '+' ? lastId : readId(text)
 }

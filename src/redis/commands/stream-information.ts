@@ -30,7 +30,7 @@ export const streamInformation: Readonly<Record<string, Command>> = {
   },
 }
 
-/** How many entries and deliveries XINFO STREAM FULL shows. */
+/** How many entries and deliveries XINFO STREAM FULL shows by default. */
 const shownCountDefault = 10
 
 function* describe(keyspace: Keyspace, [what = '', key, ...options]: readonly string[]): Steps<Reply> {

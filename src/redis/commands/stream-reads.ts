@@ -32,13 +32,13 @@ const reading = {
     args.with((blockOptionsAt(args).at(-1) ?? 0) + 1, `${timeoutMs}`),
 } as const
 
-/** They reply at once. `redis/server` implements BLOCK. */
+/** XREAD and XREADGROUP. Here they always reply at once; `redis/server` implements BLOCK. */
 export const streamReads: Readonly<Record<string, Command>> = {
   XREAD: { ...reading, arity: -4, run: (keyspace, args) => readStreams(keyspace, ['XREAD', ...args]) },
   XREADGROUP: {
     ...reading,
     arity: -7,
-    // As in Redis, although it changes the group.
+    // The flags are those of Redis, although the command changes the group.
     keyFlags: ['RO access'],
     isWrite: true,
     mayGrow: false,
@@ -48,7 +48,7 @@ export const streamReads: Readonly<Record<string, Command>> = {
   },
 }
 
-/** A request can repeat a stream very often. No client could read a reply with more entries than this. */
+/** A read stops after this many entries. A request can repeat a stream very often, and no client could read a longer reply. */
 const entryCountMax = 1_100_000
 
 type Show = (entry: StreamEntry) => readonly Reply[]
@@ -87,7 +87,8 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
       ? readAfter(keyspace, stream, request, shown.show)
       : readForGroup(keyspace, stream, { ...request, reader }, shown.show)
     if ('error' in entries || shown.isFull) return replyTooLarge
-    // With BLOCK, this is the retry of a blocked consumer. It follows each change, so it must make none without entries.
+    // With BLOCK, this is the retry of a blocked consumer.
+    // A retry follows each change, so one without entries must not make a change.
     if (reader !== undefined && (blockMs === undefined || entries.length > 0))
       noteAttempt(keyspace, { key: stream.key, group: reader.group }, reader.consumer)
     count += entries.length
@@ -213,7 +214,7 @@ function* readAgain(
   const deliveries = yield* stepsOf(sliceInSteps(consumer.deliveries, at, end))
   return yield* mapInSteps(deliveries, (delivery) => {
     const entry = findEntry(keyspace, name.key, delivery.id)
-    // Its consumer can still acknowledge it.
+    // A deleted entry is listed without its fields, so that its consumer can still acknowledge it.
     if (entry === undefined) return [showId(delivery.id), nothing]
     saveDelivery(keyspace, name, { ...delivery, atMs: keyspace.nowMs, count: delivery.count + 1 })
     return show(entry)
@@ -236,7 +237,10 @@ export function withoutBlockOption(args: Args): Args {
   return args.filter((_, at) => !places.has(at) && !places.has(at - 1))
 }
 
-/** The last one counts. A group, a consumer or a stream may have the name of an option. */
+/**
+ * Returns the positions of the BLOCK options, of which the last counts. It skips the values of options, because a group, a
+ * consumer or a stream may have the name of an option.
+ */
 function blockOptionsAt(args: Args): readonly number[] {
   const found: number[] = []
   for (let at = 1; !/^streams$/i.test(args[at] ?? 'streams');) {

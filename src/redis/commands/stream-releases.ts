@@ -11,10 +11,10 @@ import { findGroup, noGroup } from './stream-groups.ts'
 import { noId, readId } from './stream-ids.ts'
 
 interface Release {
-  /** As the client has sent them. */
+  /** The ids as the client has sent them. */
   readonly ids: readonly string[]
   readonly count: number | undefined
-  /** It also applies to entries that are not pending. */
+  /** FORCE: entries that are not pending are released too. */
   readonly isForced: boolean
 }
 

@@ -3,22 +3,22 @@ import { parseIndex } from './numbers.ts'
 
 /** A parsed XREAD or XREADGROUP. */
 export interface StreamsRequest {
-  /** 0 for all. */
+  /** The COUNT for each stream, or 0 for all entries. */
   readonly countMax: number
-  /** 0 for no timeout. Undefined: it does not block. */
+  /** The timeout of BLOCK, where 0 is for ever. Undefined if the request does not block. */
   readonly blockMs: number | undefined
-  /** Only for XREADGROUP. */
+  /** The group and consumer of XREADGROUP. Undefined for XREAD. */
   readonly reader: { readonly group: string; readonly consumer: string } | undefined
-  /** CLAIM: it first takes the pending entries that have been idle for so long. */
+  /** With CLAIM, the request first takes the pending entries that have been idle for this long. */
   readonly claimIdleMs: number | undefined
-  /** NOACK. */
+  /** NOACK: the entries count as acknowledged at once, and do not become pending. */
   readonly isAcknowledged: boolean
   readonly streams: readonly { readonly key: string; readonly after: string }[]
 }
 
 type Options = Omit<StreamsRequest, 'streams'>
 
-/** Each delivery is stored with both names, and one request can make very many. */
+/** The longest name of a group or consumer. Each delivery is stored with both names, and one request can make very many. */
 const nameSizeMax = 1_024
 const longName: Refusal = {
   error: `ERR The names of groups and consumers have at most ${nameSizeMax} bytes`,
@@ -28,7 +28,7 @@ export function nameProblem(...names: readonly string[]): Refusal | undefined {
   return names.some(({ length }) => length > nameSizeMax) ? longName : undefined
 }
 
-/** The errors are those of Redis, except the one about long names. */
+/** Parses XREAD or XREADGROUP. The errors are those of Redis, except the one about long names. */
 export function readStreamsRequest([command = '', ...args]: readonly string[]): StreamsRequest | Refusal {
   const name = command.toUpperCase()
   let options: Options = {
@@ -65,7 +65,7 @@ export function readStreamsRequest([command = '', ...args]: readonly string[]): 
   }
 }
 
-/** `size`: how many arguments the option has. */
+/** Parses one option. `size` in the result is the number of its arguments, including its name. */
 function readOption(
   command: string,
   option: string,

@@ -7,7 +7,7 @@ import { heldBytesMax } from './reply-list.ts'
 import { showAll } from './shown-items.ts'
 import { firstId, lastId, showId } from './stream-ids.ts'
 
-/** So many entries are shown in one step. */
+/** This many entries are shown in one step. */
 const shownPageSize = 16
 const noStrings: readonly string[] = []
 
@@ -51,14 +51,17 @@ export function unpack(packed = ''): readonly string[] {
   return values
 }
 
-/** The number that is the first string of a packed one. The others can be many. */
+/** Returns the first string of a packed value as a number, without unpacking the others, which can be many. */
 function firstNumber(packed: string): number {
   const first = packed.indexOf(' ') + 1
   const end = first + (parseDigits(packed, 0, packed.indexOf(',')) ?? Number.parseInt(packed, 10))
   return parseDigits(packed, first, end) ?? Number(packed.slice(first, end))
 }
 
-/** Each entry also stores the stream's added count. So XADD is a single update, and the last entry carries the state. */
+/**
+ * Returns a stream's state.
+ * Each entry also stores the stream's added count, so the last entry carries the state, and XADD needs only a single update.
+ */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
   const packed = keyspace.streamValue(key, '')
   const saved = packed === undefined ? noStrings : unpack(packed)
@@ -75,10 +78,10 @@ export function saveState(keyspace: Keyspace, key: string, state: StreamState): 
   keyspace.setStreamValue(key, '', pack([state.lastId, `${state.addedCount}`, state.deletedId]))
 }
 
-/** All `ids` must exist. */
+/** Removes the entries with these ids, all of which must exist. */
 export function* removeEntries(keyspace: Keyspace, key: string, ids: readonly string[]): Steps<void> {
   const state = stateOf(keyspace, key)
-  // The last entry holds the state, and a stream without entries still exists.
+  // If the last entry goes, the state that it holds is saved first. That also keeps a stream without entries in existence.
   if (ids.includes(state.lastId)) saveState(keyspace, key, state)
   yield* eachInSteps(ids, (id) => keyspace.removeEntry(key, id))
 }
@@ -90,14 +93,14 @@ export interface StreamRange {
   readonly isReverse?: boolean
 }
 
-/** The entries of the stream must not change meanwhile. */
+/** Returns the entries in a range, lazily. The entries of the stream must not change meanwhile. */
 export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): Iterable<StreamEntry> {
   const entries = keyspace.entries(key)
   const { first, end } = ranksOf(entries, range)
   return range.isReverse === true ? reversedItemsOf(entries, first, end) : itemsOf(entries, first, end)
 }
 
-/** Writes the same entries into a reply, each as `showEntry` does. */
+/** Writes the entries in a range into a reply, each as `showEntry` does. */
 export function showEntriesIn(
   keyspace: Keyspace,
   key: string,
@@ -142,13 +145,13 @@ export function showEntry({ id, value }: StreamEntry): readonly Reply[] {
   return [showId(id), unpack(value).slice(1)]
 }
 
-/** A `showEntry` with a bound, for a request that can name an entry many times. They all share one reply. */
+/** A `showEntry` with a size limit, for a request that can name an entry many times. Repeats share one reply object. */
 export class ShownEntries {
-  /** Another stream can have the same id. */
+  /** The replies so far. The value is kept for comparison, because an entry of another stream can have the same id. */
   readonly #byId = new Map<string, { readonly value: string; readonly reply: readonly Reply[] }>()
   #bytes = 0
 
-  /** No client could receive the reply. */
+  /** Whether the reply has become too large for any client to receive. */
   get isFull(): boolean {
     return this.#bytes > heldBytesMax
   }

@@ -50,7 +50,7 @@ function increment(keyspace: Keyspace, [key = '', ...args]: readonly string[]): 
     return reply
   }
   if (isFloat) keyspace.setString(key, sum.value, 'keep')
-  // As an increment, it still counts after a merge with those of a node that was cut off.
+  // An integer is written as an increment, so that it still counts after a merge with those of a node that was cut off.
   else keyspace.add(key, 'string', '', BigInt(sum.difference))
   if (setsExpiry) keyspace.setExpiry(key, expiry)
   return reply

@@ -71,7 +71,7 @@ function* compareAndSet(keyspace: Keyspace, write: ComparedWrite): Steps<Reply> 
   return holds ? ok : null
 }
 
-/** No option tests or returns the old value. */
+/** Whether the request has no option that tests or returns the old value. */
 function isPlain(args: Args): boolean {
   return args.length <= 3 || !hasOption(args, 3, /^(nx|xx|get|ifd?(eq|ne))$/i)
 }
@@ -81,7 +81,9 @@ function mergeOf(args: Args): MergeClass {
   return hasOption(args, 3, /^(nx|xx|ifd?(eq|ne))$/i) ? 'decided' : 'inexact'
 }
 
-/** The operand of a comparison can look like an option, so a search for a word would not do. */
+/**
+ * Parses the options of a whole request. A search for a word would not do: the operand of a comparison can look like an option.
+ */
 function optionsOf(args: Args): SetOptions | undefined {
   const options = readSetOptions(args, 3)
   return 'error' in options ? undefined : options
@@ -104,7 +106,9 @@ function eventsOf(outcome: Outcome): readonly KeyEvent[] {
   return setAndExpire(outcome, options.time !== undefined)
 }
 
-/** With GET, the reply is the old value whether or not the condition held. */
+/**
+ * Whether SET has written. With GET, the reply is the old value whether or not the condition held, so that is evaluated again.
+ */
 function hasWritten({ condition, comparison, returnsOld }: SetOptions, { reply, before }: Outcome): boolean {
   if (!returnsOld) return reply !== null
   if (comparison === undefined) return condition !== (reply === null ? 'XX' : 'NX')

@@ -2,9 +2,9 @@
 import type { Reply } from '../codec/index.ts'
 
 export interface Subcommand {
-  /** As in COMMAND LIST, such as `client|list`. */
+  /** The name as in COMMAND LIST, such as `client|list`. */
   readonly name: string
-  /** With the name of the command and its own: exact, or the minimum if it is negative. */
+  /** The number of arguments, including the names of command and subcommand: exact, or the minimum if it is negative. */
   readonly arity: number
   readonly usage: string
   readonly summary: string
@@ -12,26 +12,28 @@ export interface Subcommand {
 }
 
 type SubcommandFlag =
-  /** The ACL category. Only the role root may run it, unless it has `anyUser` too. */
+  /** In the ACL category `admin`. Only the role root may run the subcommand, unless it has `anyUser` too. */
   | 'admin'
   | 'anyUser'
   /** Only the role root may run it, although it is not in that category. */
   | 'root'
   /** CLIENT PAUSE WRITE holds it back. */
   | 'paused'
-  /** Needs the access lease, as `paused` does. The others must work without a majority, to rescue the data of a node. */
+  /**
+   * Needs the access lease, as a `paused` one does. Other subcommands must work without a majority, to rescue the data of a node.
+   */
   | 'leased'
   /** Uses no key, even if its command does. */
   | 'noKey'
   /** Refused after MULTI. The later commands of the transaction would not see a change of users. */
   | 'noMulti'
 
-/** The usage begins with the name. */
+/** A subcommand as a record lists it. `usage` begins with its name. */
 export type SubcommandRow = readonly [arity: number, usage: string, summary: string, ...SubcommandFlag[]]
 
 const help: SubcommandRow = [2, 'HELP', 'Shows this text.', 'noKey']
 
-/** Those of the rows and HELP, by their own names in upper case. */
+/** Returns the subcommands of the rows, and HELP, by their own names in upper case. */
 export function subcommandsOf(
   command: string,
   rows: readonly SubcommandRow[],

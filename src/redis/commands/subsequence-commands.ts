@@ -5,7 +5,7 @@ import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { listOf } from './reply-list.ts'
 
-/** The work grows with the product of the two lengths. Redis has the same limit. */
+/** The most cells of the table of LCS, whose size is the product of the two lengths. Redis has the same limit. */
 const cellCountMax = 2 ** 27
 const cellsPerStep = 2 ** 14
 
@@ -84,7 +84,10 @@ function* commonRuns(one: string, other: string): Steps<Run[]> {
   return runs
 }
 
-/** One bit for each pair of prefixes: whether dropping the last character of `one` leaves more in common than that of `other`. */
+/**
+ * Returns one bit for each pair of prefixes: whether dropping the last character of `one` leaves a longer common subsequence than
+ * dropping that of `other`.
+ */
 function* choices(one: string, other: string): Steps<Uint8Array> {
   const bits = new Uint8Array(Math.ceil((one.length * other.length) / 8))
   // The limit of the cells keeps the shorter string, and so each length, below 2 ** 16.

@@ -12,11 +12,11 @@ import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 import type { DatabaseTime } from './ttl.ts'
 
-/** A client that never reads would add a sibling with each write. Their total size has the limit of one string. */
+/** The most versions of a key. A client that never reads would add a sibling with each write. */
 const versionCountMax = 100
-/** Enough for 3,000 actors. */
+/** The longest context. It is enough for 3,000 actors. */
 const contextSizeMax = 64 * 1024
-/** All versions of a key together. */
+/** The most bytes of all versions of a key together. */
 const versionBytesMax = 2 * 1024 * 1024
 
 const foreignContext: Reply = {
@@ -76,7 +76,7 @@ function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly s
   return kept.length
 }
 
-/** Unix milliseconds, an error, or undefined without an option. */
+/** Returns the expiry in Unix milliseconds, an error, or undefined if there is no option. */
 function readExpiryOption(options: readonly string[], now: DatabaseTime): number | Reply | undefined {
   if (options.length === 0) return undefined
   const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
@@ -93,7 +93,7 @@ function writeContext(key: string, seen: readonly Seen[]): string {
   return text + crc32c(bytesFromLatin1(`${text} ${key}`)).toString(36)
 }
 
-/** An empty context covers nothing. Undefined: `writeContext` did not make it for this key. */
+/** Parses a context. An empty one covers nothing. Undefined if `writeContext` did not make it for this key. */
 function readContext(key: string, context: string): readonly Seen[] | undefined {
   if (context === '') return []
   if (context.length > contextSizeMax) return undefined

@@ -2,11 +2,11 @@ import { eachInSteps, type Steps, StringMap, StringSet } from '../../base/util/i
 
 /** The keys that one client watches before a transaction. */
 export interface Watch {
-  /** `database` is 0 by default. */
+  /** Adds a key to the watch. `database` is 0 by default. */
   add(key: string, database?: number): void
-  /** Of all databases. */
+  /** Returns the watched keys of all databases. */
   keys(): readonly string[]
-  /** A key has changed or expired since it was added, or the watch has ended. */
+  /** Whether a key has changed or expired since it was added, or the watch has ended. */
   readonly isBroken: boolean
   /** Its approximate memory use. */
   readonly heldBytes: number
@@ -17,7 +17,7 @@ export interface Watch {
 type ExpiryOf = (key: string, database: number) => number | undefined
 
 interface Watcher {
-  /** Any change moves it into the past. So only the expiry that a key had at WATCH matters. */
+  /** When the watch breaks: the earliest expiry that its keys had at WATCH. Any change of a key moves this into the past. */
   brokenAtMs: number
 }
 
@@ -27,7 +27,7 @@ const keyBytes = 400
 /** The watchers of each key. */
 export class Watches {
   readonly #expiryOf: ExpiryOf
-  /** By `idOf`. */
+  /** The watchers of each key, by `idOf` the key and its database. */
   readonly #byKey = new StringMap<Set<Watcher>>()
 
   constructor(expiryOf: ExpiryOf) {
@@ -72,7 +72,7 @@ export class Watches {
     if (this.#byKey.size > 0) this.#break(idOf(key, database))
   }
 
-  /** For a change of a stream that is not about its entries. */
+  /** Breaks the watches of `groupsWatchName`, after a change of a stream that is not about its entries. */
   touchGroups(key: string, database = 0): void {
     if (this.#byKey.size > 0) this.touch(groupsWatchName(key), database)
   }
@@ -92,7 +92,10 @@ export class Watches {
   }
 }
 
-/** As in Redis, the watch of a stream ignores its groups and its last id. A watch of this name notices them. */
+/**
+ * Returns a name whose watch notices changes of a stream's groups and last id.
+ * As in Redis, a watch of the key itself ignores them.
+ */
 export function groupsWatchName(key: string): string {
   return `\0groups\0${key}`
 }

@@ -1,4 +1,4 @@
-// Options in any letter case. `toUpperCase` and regular expressions take longer than the rest of a short command.
+// Matches options in any letter case. `toUpperCase` and regular expressions would take longer than the rest of a short command.
 
 /** Whether the argument is this word, which has only capital letters. */
 export function isWord(arg: string | undefined, word: string): boolean {

@@ -199,7 +199,7 @@ function swapBytes(word: bigint): bigint {
   return wordAt(view, 0)
 }
 
-/** From 128 bits to 64. */
+/** Folds 128 bits into 64. */
 function fold(number: bigint): bigint {
   return u64(number) ^ (number >> 64n)
 }
