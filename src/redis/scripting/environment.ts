@@ -19,7 +19,7 @@ interface Host extends RedisHost {
   readonly cpuMs: () => number
 }
 
-/** The cost of `os.clock`, which is a system call. */
+/** The steps that a call of `os.clock` is charged, because it is a system call. */
 const clockSteps = 2_000
 
 /** Installs the globals that Redis gives scripts, read-only. */
@@ -43,7 +43,7 @@ export function installGlobals(machine: Machine, host: Host): void {
     struct: makeStructLibrary(machine),
     os: makeLibrary(machine, { clock }),
     redis,
-    // Its name in Valkey.
+    // Valkey's name for the library `redis`.
     server: redis,
     _G: globals,
     _VERSION: 'Lua 5.1',

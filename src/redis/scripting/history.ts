@@ -1,22 +1,22 @@
 import { assert } from '../../base/util/index.ts'
 
 /**
- * What a script has got from outside: replies, random numbers and times. With these, a second run computes the same as the first,
- * and executes no command again.
+ * A record of what a script has got from outside: replies, random numbers and times. With it, a second run computes the same as
+ * the first, and executes no command again.
  */
 export class History {
   /** The request of each result, or the name of another source. */
   readonly #requests: (readonly string[])[] = []
   readonly #results: unknown[] = []
-  /** Of the next result of the second run. Undefined during the first. */
+  /** The index of the next result in the second run. Undefined during the first. */
   #position: number | undefined
 
-  /** The second run has not caught up with the first. */
+  /** Whether this is the second run, and it has not caught up with the first. */
   get isReplaying(): boolean {
     return this.#position !== undefined && this.#position < this.#results.length
   }
 
-  /** Only the first run is recorded. */
+  /** Records a result of the first run. In the second run, it does nothing. */
   add(request: readonly string[], result: unknown): void {
     if (this.#position !== undefined) return
     this.#requests.push(request)

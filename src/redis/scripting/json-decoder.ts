@@ -10,13 +10,13 @@ import {
 } from '../lua/index.ts'
 
 export interface DecodeOptions {
-  /** The setting of the script, whose error it can catch. */
+  /** The nesting limit that the script has set. The script can catch the error for deeper nesting. */
   readonly depthMax: number
   /** Deeper nesting ends the script, whatever its setting. */
   readonly levelMax: number
-  /** `nan`, `inf`, hexadecimal numbers, and numbers with a `+` or a leading zero. */
+  /** Whether to accept `nan`, `inf`, hexadecimal numbers, and numbers with a `+` or a leading zero. */
   readonly takesInvalidNumbers: boolean
-  /** The value of `null`. */
+  /** The Lua value that JSON's `null` becomes. */
   readonly missing: Userdata
   readonly arrayMetatable: Table | undefined
 }
@@ -137,7 +137,7 @@ class Decoder {
     return this.#text.slice(first, this.#position)
   }
 
-  /** The name of the next token, or its error. */
+  /** Reads the next token. Returns its name, such as `T_STRING`, or the text of its error. */
   #next(): string {
     this.#machine.meter.spend(costs.item)
     if (this.#text.charCodeAt(this.#position) <= 32) this.#match(spaces)
@@ -202,7 +202,7 @@ class Decoder {
       : undefined
   }
 
-  /** A UTF-16 code unit, or NaN. */
+  /** Reads a `\u` escape, and returns its UTF-16 code unit or NaN. */
   #unit(): number {
     this.#machine.meter.spend(costs.conversion)
     return Number.parseInt(this.#match(unicodeEscape).slice(2), 16)

@@ -15,7 +15,7 @@ import {
 } from '../lua/index.ts'
 import { decodeJson } from './json-decoder.ts'
 
-/** The stack has no room for more, whatever a script sets. */
+/** The deepest nesting, whatever a script sets. The stack has no room for more. */
 const levelMax = 1_000
 const integerMax = 2 ** 31 - 1
 const missing = new Userdata('userdata')
@@ -33,18 +33,18 @@ const escapes: Readonly<Record<string, string>> = {
 const special = /["\\/]|[^ -~\x80-\xff]/g
 
 export interface JsonSettings {
-  /** Sparse arrays become objects instead of an error. */
+  /** If true, a sparse array is encoded as an object instead of causing an error. */
   convertsSparse: boolean
   /** An array is sparse if its length exceeds both `safeSize` and this multiple of its value count. */
   sparseRatio: number
   safeSize: number
-  /** Digits of a number. */
+  /** The significant digits with which numbers are encoded. */
   precision: number
   encodeDepthMax: number
   decodeDepthMax: number
-  /** Has no effect here. */
+  /** A setting of cjson that scripts can read and write. It has no effect here. */
   keepsBuffer: boolean
-  /** NaN and the infinities. */
+  /** Whether NaN and the infinities are encoded, or with 'null' become `null`. If false, they cause an error. */
   encodesInvalidNumbers: boolean | 'null'
   decodesInvalidNumbers: boolean
   /** Decoded arrays get a metatable, so that an empty one is encoded as an array again. */
@@ -75,7 +75,7 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
   const arrayMetatable = new Table()
   arrayMetatable.set(arrayMark, true)
   arrayMetatable.isReadonly = true
-  /** Each sets a setting if its value is given, and returns it. */
+  /** `integer` and `flag` change a setting if the script passes a value, and return the setting. */
   const integer = (
     args: Arguments,
     at: number,
@@ -181,7 +181,7 @@ class Encoder {
     return `{${joinStrings(this.#machine, fields, ',')}}`
   }
 
-  /** The largest key if all are positive integers. 0 for an object. */
+  /** Returns the largest key if all keys are positive integers, or 0 if the table is to be encoded as an object. */
   #listSize({ list, map }: Table): number {
     let size = list.length
     let count = 0

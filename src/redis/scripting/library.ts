@@ -28,7 +28,7 @@ export interface LibraryFunction extends FunctionDetails {
 export interface Library {
   readonly name: string
   readonly code: string
-  /** By name in lower case: as in Redis, the case does not matter. */
+  /** The functions by their names in lower case: as in Redis, the case does not matter. */
   readonly functions: ReadonlyMap<string, LibraryFunction>
 }
 
@@ -44,8 +44,8 @@ const functionCountMax = 10_000
 const sharedName = /^(log$|LOG_|REDIS_VERSION)/
 
 /**
- * Runs the code of a library, which registers its functions. They are resumable from the start, because a call cannot be repeated
- * once it has changed the variables of the library. Errors: `LimitError`.
+ * Runs the code of a library, which registers its functions. These are compiled as resumable from the start, because a call
+ * cannot be run a second time once it has changed the variables of the library. Errors: `LimitError`.
  */
 export function loadLibrary(machine: Machine, code: string): Library | Refusal {
   const head = readHead(code)
@@ -85,7 +85,10 @@ function readHead(code: string): { readonly name: string } | Refusal {
   return /^#!lua$/i.test(first) ? { name } : { error: `ERR Engine '${first.slice(2)}' not found` }
 }
 
-/** The only global is a small `redis`, also named `server`, so a library registers the same functions on every node. */
+/**
+ * Runs a library's main function with a small `redis`, also named `server`, as its only global. So the library registers the same
+ * functions on every node.
+ */
 function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<string, LibraryFunction>): void {
   const { globals } = machine
   const usual = globals.map
@@ -114,7 +117,8 @@ function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<strin
   } finally {
     globals.map = usual
     isLoading = false
-    // A function must end the same way whether or not its call had to load the library.
+    // An overflow that the loading has caught is forgotten:
+    // a call must end the same way whether or not it had to load the library.
     machine.hasOverflowed = false
   }
 }
@@ -170,7 +174,7 @@ function readNamed(table: Value): LibraryFunction | string {
   }
 }
 
-/** Lua takes a number for a string. */
+/** Returns a string or a number as a string, as Lua converts them. Undefined for any other value. */
 function textOf(value: Value): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? `${value}` : undefined
 }

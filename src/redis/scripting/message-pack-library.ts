@@ -16,7 +16,10 @@ const unpackLevelMax = 200
 
 /** The library `cmsgpack`. Source: the specification of MessagePack. */
 export function makeMessagePackLibrary(machine: Machine): Table {
-  /** Without a limit and an offset, it returns all values and no position. */
+  /**
+   * Unpacks up to `limit` values from offset `first`, and returns the next offset before them.
+   * If both are 0, it returns all values and no offset.
+   */
   const limited = (args: Arguments, limit: number, first: number): Result => {
     const text = args.string(1)
     if (first < 0 || limit < 0)
@@ -43,7 +46,7 @@ export function makeMessagePackLibrary(machine: Machine): Table {
 
 const view = new DataView(new ArrayBuffer(9))
 
-/** A first byte, and a number after it. */
+/** Returns the byte `first`, followed by the number in `size` bytes, big-endian. */
 function withNumber(first: number, size: 1 | 2 | 4 | 8, number: number | bigint): string {
   view.setUint8(0, first)
   view.setBigInt64(1, BigInt(number) << BigInt(64 - 8 * size))
@@ -149,7 +152,7 @@ class Reader {
     throw this.#machine.error('Bad data format in input.')
   }
 
-  /** Returns the position before. */
+  /** Advances by `size` bytes, and returns the position of the first of them. */
   #skip(size: number): number {
     const first = this.position
     if (first + size > this.#text.length) throw this.#machine.error('Missing bytes in input.')

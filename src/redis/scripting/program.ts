@@ -1,5 +1,5 @@
 /**
- * Runs a script or a function to its reply.
+ * Runs a script or a function and returns its reply.
  *
  * Most scripts are short, and plain functions run them fastest. A script that turns out to be long begins again in its resumable
  * translation, which can pause. Its writes stay, and the history of the first run takes the place of its commands until the
@@ -27,11 +27,11 @@ export interface Program {
   readonly flags: ScriptFlags
   readonly main: LuaFunction
   readonly values: readonly Value[]
-  /** Prepares the globals for a second run, and returns the resumable `main`. Undefined if the first is resumable. */
+  /** Prepares the globals for a second run, and returns the resumable `main`. Undefined if `main` is resumable already. */
   readonly again?: () => LuaFunction
 }
 
-/** An error of the script is its reply, so its changes stay. Whatever else is thrown undoes them. */
+/** Runs a program. An error of the script becomes its reply, so its changes stay. Anything else that is thrown undoes them. */
 export function runProgram(machine: Machine, program: Program, run: ScriptRun): Reply | Steps<Reply> {
   const { main, values, again, name } = program
   const { pause } = run.caller
@@ -50,7 +50,10 @@ export function runProgram(machine: Machine, program: Program, run: ScriptRun): 
   }
 }
 
-/** Undefined if the script needs a pause. The machine and the run are then ready for a new beginning. */
+/**
+ * Runs the plain translation.
+ * Returns undefined if the script needs a pause; the machine and the run are then ready to start again.
+ */
 function runWhileShort(
   machine: Machine,
   { main, values }: Program,
@@ -98,7 +101,7 @@ function replyOf(machine: Machine, run: ScriptRun, result: Result): Reply {
 
 function errorReplyOf(machine: Machine, name: string, error: unknown): Reply {
   if (!(error instanceof LuaError)) throw error
-  // A script can pass on an overflow that it has caught in any form, so each later error counts as that overflow.
+  // A script can pass on a stack overflow that it has caught in any form, so each error after one counts as that overflow.
   if (error.isOverflow || machine.hasOverflowed) throw aborted('its calls are nested too deeply')
   const { value } = error
   const text = errorMessage(value) ?? `ERR ${value instanceof Table ? 'unknown error' : machine.show(value)}`

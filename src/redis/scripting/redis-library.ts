@@ -111,7 +111,7 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
     breakpoint: () => false,
     debug: () => [],
   })
-  // These are most of the calls of a script, so they do without `Arguments`.
+  // These two are most of a script's calls, so they skip the cost of `Arguments`.
   library.set('call', (...values) => call(values, false))
   library.set('pcall', (...values) => call(values, true))
   return library
@@ -123,7 +123,7 @@ export function setVersion(redis: Table, version: string): void {
   redis.set('REDIS_VERSION_NUM', versionNumberOf(version))
 }
 
-/** Turns a script's arguments into a request, in place. Or returns an error message. */
+/** Converts a script's arguments into a request, in place. Returns an error message instead if they are invalid. */
 function requestIn(machine: Machine, values: Value[]): readonly string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call'
   for (let at = 0; at < values.length; at++) {

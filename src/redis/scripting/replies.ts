@@ -6,9 +6,9 @@ import { aborted, costs, type Machine, type Meter, Table, toInteger, type Value 
 const levelMax = 100
 /** About the nesting at which Redis puts an error into the reply. */
 const redisLevelMax = 8_000
-/** No client may have more unread replies. A table can hold one long string many times. */
+/** The largest reply of a script: no client may have more unread. A small table can hold one long string many times. */
 const replyBytesMax = 32 * 1024 * 1024
-/** An element's cost here and in the codec, and its least size on the wire. */
+/** The steps that one element of a reply costs, here and in the codec, and its least size on the wire. */
 const elementSteps = 100
 const elementBytesMin = 3
 
@@ -17,7 +17,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
   machine.meter.spend(costs.item)
   if (typeof reply === 'string') {
     machine.meter.expect(reply.length)
-    // This also bounds the replies that the history of a first run holds.
+    // Charging for the size also bounds the replies that the history of a first run holds.
     machine.meter.copy(reply.length)
   }
   if (typeof reply === 'string' || typeof reply === 'number') return reply
@@ -135,14 +135,17 @@ class ReplyBuilder {
     return items
   }
 
-  /** Returns the error of Redis if it would have one too, as for a table that contains itself. Errors: `LimitError`. */
+  /**
+   * Handles a reply that is nested too deeply. If Redis would refuse it too, as for a table that contains itself, it returns the
+   * error of Redis. Otherwise it throws a `LimitError`.
+   */
   #tooDeep(): Reply {
     this.#isEndless ||= isEndless(this.#meter, this.#result)
     if (!this.#isEndless) throw aborted('its reply is nested too deeply')
     return { error: 'ERR reached lua stack limit' }
   }
 
-  /** The reply of a table whose key names a type. */
+  /** Returns the reply for a table whose key names a type, such as `ok` or `map`. Undefined for any other table. */
   #special(table: Table, level: number): Reply | undefined {
     const scalar = scalarFrom(table, (text) => this.#counted(text))
     if (scalar !== undefined) return scalar
@@ -177,7 +180,7 @@ function scalarFrom(table: Table, counted: (text: string) => string): Reply | un
     : undefined
 }
 
-/** Truncates a float. */
+/** Returns a number as an integer reply, truncated towards zero. */
 function integerFrom(number: number): Reply {
   const whole = Math.trunc(number)
   return Number.isSafeInteger(whole) ? whole || 0 : toInteger(number)

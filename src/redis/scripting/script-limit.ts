@@ -7,7 +7,7 @@ export interface Gauges {
   readonly cpuMs: () => number
   /** The memory of this process, with its garbage. */
   readonly memoryUse: () => MemoryUse
-  /** The most memory that one script may add to this use. */
+  /** Returns the most memory that one script may add to the current use. */
   readonly scriptBytesMax: (use: MemoryUse) => number
   /** The Raft election timeout. */
   readonly electionMs: number
@@ -21,13 +21,19 @@ interface Work {
 /** Every script may do this many steps, however busy the machine is: about half a second of CPU time. */
 const stepsMax = 400_000_000
 const stepsPerMs = 1_000_000
-/** A script may take this share of the election timeout. The last heartbeat can be a fifth of it old when it begins. */
+/**
+ * A script may run for this share of the election timeout. When it begins, the last heartbeat can be a fifth of that timeout old.
+ */
 const electionShare = 0.75
 /**
- * The most time under any election timeout. Counting steps slows a script by up to 40 %, so this holds 1 s of work and its undo.
+ * The time limit under any election timeout.
+ * Counting steps slows a script by up to 40 %, so this allows 1 s of work and its undo.
  */
 export const limitMsMax = 2_000
-/** A single node has no elections, but must keep its leases: the shortest lasts 2 s, and clients renew it after a third. */
+/**
+ * The least time limit on a single node. It has no elections, but must keep its leases: the shortest lasts 2 s, and clients renew
+ * it after a third of that.
+ */
 const aloneMs = 1_250
 /** A single node reserves at most this much for the undo, so a script always gets a full second. */
 const aloneReservedMsMax = 250
@@ -35,23 +41,28 @@ const aloneReservedMsMax = 250
 const undoFactor = 2
 /** The gauges cost more than a check, so they are read at this interval. Most scripts end before the first reading. */
 const readingIntervalMs = 1
-/** An attempt outlasts a time slice, so the node reads requests after it. */
+/** The shortest attempt. It outlasts a time slice, so that the node reads requests after it. */
 const attemptMsMin = 5
 const repeatedAttemptMsMax = 500
 
-/** A script can do this much as plain functions. The second run repeats only the part of it that was Lua's own. */
+/** The most work of the first, plain run of a script. The second run repeats only Lua's own part of it, not the commands. */
 const plain = { stepsMax: 5_000_000, msMax: 50 }
-/** A resumable script offers a pause after this much. */
+/** A resumable script offers a pause after this much work. */
 const betweenPauses = { stepsMax: 100_000, msMax: 0.5 }
-/** The running time of a script that pauses. Other Redis clients wait meanwhile. */
+/** The longest total running time of a script that pauses. Other Redis clients wait meanwhile. */
 const totalMsMax = 60_000
-/** The same without a command. It is below the default of `busy-reply-threshold`, so a stuck loop gives no client an error. */
+/**
+ * The longest running time without a command.
+ * It is below the default of `busy-reply-threshold`, so a stuck loop gives no other client an error.
+ */
 const withoutCommandMsMax = 4_000
 
-/** Ends the first run of a script. No script can catch it. */
+/** Thrown to end the first run of a script. No script can catch it. */
 export const needsPause: Error = new Error('the script needs a pause')
 
-/** The times after which a script is interrupted, undone and begun again. The attempt after these has the whole limit. */
+/**
+ * Returns the length of each attempt: after that time, the script is undone and begun again. A final attempt has the whole limit.
+ */
 export function attemptTimes(thresholdMs: number): readonly number[] {
   const firstMs = Math.max(thresholdMs, attemptMsMin)
   return 2 * firstMs > repeatedAttemptMsMax ? [firstMs] : [firstMs, ...attemptTimes(2 * firstMs)]
@@ -66,9 +77,9 @@ export function attemptTimes(thresholdMs: number): readonly number[] {
  * aborted once its CPU time exceeds the time limit.
  */
 export class ScriptLimit {
-  /** The script was aborted only because its attempt was over. */
+  /** Whether the script was aborted only because its attempt was over. */
   isInterrupted = false
-  /** What the script had taken when it was aborted for that. */
+  /** The memory that the script had taken, if it was aborted for using too much. */
   garbageBytes = 0
   readonly #attemptMs: number
   readonly #gauges: Gauges
@@ -76,12 +87,12 @@ export class ScriptLimit {
   /** When the last pause ended. The next four fields count from then. */
   #startMs: number
   #steps = 0
-  /** What an undo would need. */
+  /** The steps that undoing the writes would take. */
   #reservedSteps = 0
   /** The CPU time at the first reading of the gauges. */
   #firstCpuMs: number | undefined
   #hasCalled = false
-  /** Up to the last pause. */
+  /** The work up to the last pause: in total, and since the last command. */
   readonly #total: Work = { steps: 0, ms: 0 }
   #withoutCommand: Work = { steps: 0, ms: 0 }
   #pauses: 'forbidden' | 'thrown' | 'allowed' = 'forbidden'
@@ -107,7 +118,7 @@ export class ScriptLimit {
     this.#hasCalled = true
   }
 
-  /** A `Check` for the meter. Errors: `LimitError`, and from then on always; `needsPause`. */
+  /** The `Check` for the meter. It throws a `LimitError`, and then again at each later call, or `needsPause`. */
   check(steps: number, aheadSteps: number): boolean {
     this.add(steps)
     const nowMs = this.#gauges.monotonicMs()
@@ -126,12 +137,14 @@ export class ScriptLimit {
     this.#steps += steps
   }
 
-  /** Before each script. Errors: `LimitError`, if earlier ones have used up the limit. */
+  /** Call it before each script. Errors: `LimitError`, if earlier scripts have used up a limit that they share. */
   resume(): void {
     if (this.#steps > 0) this.check(0, 0)
   }
 
-  /** For a first run, which cannot pause but can be repeated. */
+  /**
+   * Makes `check` throw `needsPause` when the script gets long. It is for a first run, which cannot pause but can be repeated.
+   */
   throwAtPause(): void {
     this.#pauses = 'thrown'
     this.#stepsBeforeRun = this.#steps
@@ -148,7 +161,7 @@ export class ScriptLimit {
   /** Returns the time since the last pause. Errors: `LimitError`. */
   beginPause(): number {
     const steps = this.#steps
-    // A simulated clock stands still while code runs.
+    // A simulated clock stands still while code runs, so the time is then estimated from the steps.
     const ms = this.#gauges.monotonicMs() - this.#startMs || steps / stepsPerMs
     if (this.#hasCalled) this.#withoutCommand = { steps: 0, ms: 0 }
     for (const work of [this.#total, this.#withoutCommand]) {
@@ -175,7 +188,7 @@ export class ScriptLimit {
     const comingMs = aheadSteps / stepsPerMs + reservedMs
     const msMax = Math.max(isAlone ? aloneMs : 0, Math.min(limitMsMax, electionShare * electionMs))
     const steps = this.#steps + (isAlone ? 0 : this.#reservedSteps)
-    // A simulated clock stands still while code runs, and so grants nothing.
+    // A simulated clock stands still while code runs. The time then counts as over, so that only the steps decide.
     const isTimeOver = nowMs === this.#startMs || nowMs - this.#startMs + comingMs > msMax
     if (isTimeOver && !(steps <= stepsMax)) return aborted('it ran too long')
     this.isInterrupted = nowMs - this.#startMs >= this.#attemptMs
@@ -189,7 +202,10 @@ export class ScriptLimit {
       : undefined
   }
 
-  /** The growth counts from the lowest reading. Otherwise a script would inherit the garbage of the one before as room. */
+  /**
+   * Whether the script has taken too much memory. Growth counts from the lowest reading; otherwise the garbage of the previous
+   * script, once collected, would become extra room.
+   */
   #usesTooMuchMemory(): boolean {
     const use = this.#gauges.memoryUse()
     const { usedBytes } = use

@@ -9,9 +9,9 @@ export interface MemoryUse {
 }
 
 const mebibyte = 1024 * 1024
-/** What a script gets on a large node. */
+/** The memory that a script gets on a large node. */
 const usualBytes = 2048 * mebibyte
-/** From this share of the budget on, the producers of Kafka would be throttled. */
+/** A script may fill the budget up to this share, from which on the producers of Kafka would be throttled. */
 const budgetShareMax = 0.85
 /**
  * A full node must still run the scripts that empty it, and their garbage counts until V8 collects it. So a script gets `bytes`
@@ -19,7 +19,7 @@ const budgetShareMax = 0.85
  */
 const onFullNode = { bytes: 128 * mebibyte, overdraftBytes: 64 * mebibyte, bytesMin: 16 * mebibyte }
 
-/** Returns how much memory a script may add to this use. */
+/** Returns how much memory a script may add to the current use. */
 export function scriptRoomBytes({ usedBytes, freeHeapBytes }: MemoryUse, budget: NodeBudget): number {
   const { memoryBytesMax } = budget
   const roomBytes = Math.max(

@@ -11,15 +11,15 @@ import type { SystemKeys } from './system-keys.ts'
 export interface Caller {
   /** Undefined without a login. */
   readonly user: string | undefined
-  /** The cluster has no other node. */
+  /** Whether the cluster has no other node. */
   readonly isAlone: boolean
-  /** Where scripts are cached. Undefined in the always-writable database, which has the cache of its node. */
+  /** The system database, where scripts are cached. Undefined in the always-writable database, which uses its node's cache. */
   readonly system?: SystemKeys | undefined
   /** Runs a command with the permissions that the client has now. */
   call(args: readonly string[]): Reply | Steps<Reply>
-  /** Hears of a command that the script may not call now. */
+  /** Called for a command that the script may not call now. */
   refused?(args: readonly string[], refusal: Reply): void
-  /** Whether those permissions allow a command. Undefined if there is no such command. */
+  /** Whether the client's permissions allow a command. Undefined if there is no such command. */
   mayCall(args: readonly string[]): boolean | undefined
   /** The error for a request that can add data, if the node is short of memory or disk space. */
   shortageFor(args: readonly string[]): Reply | undefined
@@ -37,11 +37,11 @@ interface RunOptions {
   readonly meter: Meter
   readonly limit: ScriptLimit
   readonly isReadOnly: boolean
-  /** The shebang has already decided whether it may write while memory is short. */
+  /** If true, the script may write while memory is short, because its shebang was checked for that before it began. */
   readonly ignoresShortage: boolean
   /** A number in [0, 1). */
   readonly random: () => number
-  /** The settings of the caller's user. */
+  /** Returns the `cjson` settings of the caller's user. */
   readonly jsonSettings: () => JsonSettings
 }
 
@@ -57,24 +57,24 @@ const commandSteps = 600
 const argumentSteps = 60
 const writtenArgumentSteps = 400
 const stepsPerYield = 3_000
-/** These costs are only estimates, so the limit is checked at least so often. Each check reads the clock. */
+/** These costs are only estimates, so the limit is also checked after this many commands. Each check reads the clock. */
 const commandsPerCheck = 16
 
-/** As for the request of a client. V8 may have to build all of these strings, and no check comes between them. */
+/** The most bytes of a command's arguments, as for a client's request. V8 may have to build all these strings without a check. */
 const commandBytesMax = 96 * 1024 * 1024
 
 const sources = { random: ['math.random'], clock: ['os.clock'] } as const
 
 const writeRefused: Reply = { error: 'ERR Write commands are not allowed from read-only scripts.' }
 
-/** All that one script does outside of Lua. After `rewind`, it repeats the same results without doing anything again. */
+/** Everything that one script does outside of Lua. After `rewind`, it returns the same results without doing anything again. */
 export class ScriptRun {
   readonly caller: Caller
   readonly limit: ScriptLimit
   /** The RESP version in which the script sees replies. */
   version: 2 | 3 = 2
   readonly #options: RunOptions
-  /** Undefined unless the script may have to run again. */
+  /** The record of the first run. Undefined unless the script may have to run again. */
   #history: History | undefined
   #command: LongCommand | undefined
   #commandCount = 0
@@ -102,10 +102,10 @@ export class ScriptRun {
       Object.assign(this.#options.jsonSettings(), this.#firstJsonSettings)
   }
 
-  /** Runs a command and counts its work. Undefined: a pause is due first, and then `continueCall`. */
+  /** Runs a command and counts its work. Returns undefined if a pause is due first; then call `continueCall` after the pause. */
   call(args: readonly string[]): Reply | undefined {
     if (this.#history?.isReplaying === true) return this.#history.take<Reply>(args)
-    // The first run has ended in the middle of this command.
+    // If the first run has ended in the middle of this command, the second one continues it.
     if (this.#command !== undefined) assertRepeated(this.#command.args, args)
     else {
       const isWrite = isWriteRequest(args)
@@ -129,7 +129,7 @@ export class ScriptRun {
     return undefined
   }
 
-  /** The script has ended, perhaps in a command that has to clean up. */
+  /** Call it when the script has ended. It closes an unfinished command, which may have to clean up. */
   close(): void {
     this.#command?.steps.return(null)
     this.#command = undefined
@@ -139,7 +139,7 @@ export class ScriptRun {
     return this.#once(args, () => this.caller.mayCall(args))
   }
 
-  /** The result of something else that a second run must not do again. */
+  /** Returns a random number or a time. A second run gets the result of the first, and does not call `compute` again. */
   once<Result>(source: keyof typeof sources, compute: () => Result): Result {
     return this.#once(sources[source], compute)
   }

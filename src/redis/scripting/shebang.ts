@@ -1,6 +1,6 @@
 /** The flags of a first line such as `#!lua flags=no-writes`. */
 export interface ScriptFlags {
-  /** Without such a line, Redis finds out what a script does while it runs. */
+  /** Whether the script has such a line. Without one, Redis finds out what a script does while it runs. */
   readonly hasShebang: boolean
   readonly isReadOnly: boolean
   readonly allowsOom: boolean

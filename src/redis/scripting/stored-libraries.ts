@@ -3,12 +3,15 @@ import type { Reply } from '../codec/index.ts'
 import type { FunctionDetails, Library } from './library.ts'
 import { type SystemKeys, stringIn, stringsIn } from './system-keys.ts'
 
-/** Hashes: the code and the functions (as JSON) of each library, and the library of each function, in lower case. */
+/**
+ * The keys of three hashes: each library's code, each library's functions as JSON,
+ * and the library of each function, by its name in lower case.
+ */
 const keys = { code: 'functions:code', details: 'functions:details', library: 'functions:library' }
-/** Counts the changes. */
+/** The key that counts the changes of the libraries. */
 const versionKey = 'functions:version'
 
-/** The code and the descriptions of all libraries together. The leader may hold all of it compiled. */
+/** The limit for the code and descriptions of all libraries together. The leader may hold all of it compiled. */
 export const libraryBytesMax: number = 8 * 1024 * 1024
 
 /** What happens to the libraries that exist: none may be replaced, those of the same name are, or all are deleted. */
@@ -94,7 +97,10 @@ export function flushLibraries(system: SystemKeys): void {
 
 /** A node's copy of the code of the libraries, for calls in the always-writable database. */
 export class LibraryCopy {
-  /** The first request tells whether the copy is current. All of them, in one transaction, give a new one. */
+  /**
+   * The reads of the system database.
+   * The first tells whether the copy is current; all of them, in one transaction, give a new copy.
+   */
   static readonly requests: readonly (readonly string[])[] = [
     ['GET', versionKey],
     ['HGETALL', keys.code],
@@ -103,14 +109,14 @@ export class LibraryCopy {
   #version = 0
   #hashes = new Map<string, ReadonlyMap<string, string>>()
 
-  /** Answers the requests of `codeOf` and `libraryOf`. */
+  /** A `SystemKeys` on the copy. It answers only the requests of `codeOf` and `libraryOf`. */
   readonly system: SystemKeys = (_, key = '', field = '') => this.#hashes.get(key)?.get(field) ?? null
 
   isCurrent(version: Reply): boolean {
     return Number(version) <= this.#version
   }
 
-  /** Takes the replies to `requests`, unless it has later ones. */
+  /** Updates the copy from the replies to `requests`, unless it is as new already. */
   update([version = null, code = null, library = null]: readonly Reply[]): void {
     if (this.isCurrent(version)) return
     this.#version = Number(version)

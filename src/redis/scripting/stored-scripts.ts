@@ -1,10 +1,11 @@
-// The replicated script cache. A script is evicted only when it is full, which is safe because clients send a missing one again.
+// The replicated script cache. A script is evicted only at a limit of the cache.
+// That is safe, because clients send a missing script again.
 import type { Script } from './script-cache.ts'
 import { type SystemKeys, stringIn, stringsIn } from './system-keys.ts'
 
 /** A hash of the sources by SHA-1, the set of those that only EVAL has sent, and the size of all sources. */
 const keys = { sources: 'scripts:sources', evaluated: 'scripts:evaluated', bytes: 'scripts:bytes' }
-/** As in Redis 7.4. */
+/** The most scripts that only EVAL has sent, as in Redis 7.4. */
 const evaluatedCountMax = 500
 const countMax = 10_000
 const bytesMax = 32 * 1024 * 1024
@@ -25,7 +26,9 @@ export function sourceRequest(sha: string): readonly string[] {
   return ['HGET', keys.sources, sha.toLowerCase()]
 }
 
-/** `lastUseOf` orders the scripts for eviction. It is the leader's own knowledge, so that using a script writes nothing. */
+/**
+ * Stores a script. `lastUseOf` orders the scripts for eviction; only the leader knows it, so that using a script writes nothing.
+ */
 export function storeScript(
   system: SystemKeys,
   script: Pick<Script, 'sha' | 'source'>,

@@ -14,7 +14,7 @@ interface Item {
   /** Bytes of a number or string. 0 for a string up to its end. */
   readonly size: number
   readonly isLittle: boolean
-  /** Bytes before it, so that its position is a multiple of its size. */
+  /** The bytes of padding before the item, which align its position. */
   readonly padding: number
 }
 
@@ -52,7 +52,7 @@ export function makeStructLibrary(machine: Machine): Table {
   })
 }
 
-/** `position` is called for each item, because alignment depends on it. */
+/** Yields the items of a format. `position` is called for each, because alignment depends on it. */
 function* itemsOf(args: Arguments, position: () => number): Iterable<Item> {
   const [{ machine }, format] = [args, args.string(1)]
   let isLittle = true

@@ -3,7 +3,7 @@ import type { Reply } from '../codec/index.ts'
 /** Runs a command on the system database, which all replicas of the consistent databases share. */
 export interface SystemKeys {
   (...args: string[]): Reply
-  /** The scripts that were found there since its last change. To look one up costs as much as a short script. */
+  /** A cache of the scripts that were found there since the database last changed. A lookup costs as much as a short script. */
   readonly storedHashes?: Set<string>
 }
 
