@@ -33,7 +33,7 @@ export class Arguments {
     return this.values[at - 1] !== undefined
   }
 
-  /** Any value, but not none. */
+  /** Returns an argument of any type, even nil. A missing argument is an error. */
   any(at: number): Value {
     if (this.values.length < at) throw this.wrong(at, 'value expected')
     return this.values[at - 1]
@@ -50,7 +50,7 @@ export class Arguments {
     return asNumber(value) ?? this.#typeError(at, 'number')
   }
 
-  /** Truncates a float. */
+  /** Returns an argument as an integer, truncated. If it is nil or missing, the result is `otherwise`, if that is given. */
   integer(at: number, otherwise?: number): number {
     if (otherwise !== undefined && !this.has(at)) return otherwise
     const number = Math.trunc(this.number(at))

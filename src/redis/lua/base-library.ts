@@ -66,7 +66,7 @@ export function makeBaseLibrary(machine: Machine): Table {
       const raised = text === undefined ? value : errorAt(machine.stack.siteAt(level), text).value
       throw new LuaError(raised, machine.location)
     },
-    // Errors get no location from a library function, so the site is ''.
+    // A library function adds no location to errors, so the call has the site ''.
     pcall: (args) => protectCall(machine, args.any(1), args.values.slice(1), machine.showCaught),
     xpcall: (args) => {
       const handler = args.any(2)
@@ -111,7 +111,7 @@ type Handler = (error: Value) => Result
 /** The `CallStack` before a protected call. */
 type Mark = Pick<CallStack, 'depth' | 'count'>
 
-/** Runs something and returns true with its values, or false with the error. */
+/** Calls `run`, and returns true with its values, or false with its error as `handle` converts it. */
 function protect(machine: Machine, run: () => Result, handle: Handler): Result {
   const { depth, count } = machine.stack
   try {
@@ -121,7 +121,7 @@ function protect(machine: Machine, run: () => Result, handle: Handler): Result {
   }
 }
 
-/** The same for a call, which may pause. */
+/** Like `protect`, for the call of a Lua value, which may pause. */
 function protectCall(machine: Machine, callee: Value, values: readonly Value[], handle: Handler): Result {
   const { depth, count } = machine.stack
   try {
@@ -164,7 +164,9 @@ function load(machine: Machine, source: string, name: string): Result {
   }
 }
 
-/** The name of a chunk in errors. Without a leading `=` or `@`, it is the source. Every site repeats it, so it must be short. */
+/**
+ * Returns the name of a chunk for errors. Without a leading `=` or `@`, `name` is the source. Each site repeats it, so it is cut.
+ */
 function shownName(name: string): string {
   if (name.startsWith('=')) return name.slice(1, 80)
   if (name.startsWith('@')) return name.length > 73 ? `...${name.slice(-72)}` : name.slice(1)

@@ -21,7 +21,7 @@ export function replaceEach(
   machine.meter.spend(text.length)
   let [result, end] = ['', 0]
   for (;;) {
-    // `change` may have used the same form.
+    // The position is set each time, because `change` may have used the same regular expression.
     form.lastIndex = end
     const match = form.exec(text)
     if (match === null) return result + text.slice(end)

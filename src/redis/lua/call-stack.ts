@@ -6,13 +6,16 @@ const depthMax = 1_000
 
 /** The calls that have not returned, of a script or of one coroutine. */
 export class CallStack {
-  /** Undefined for the script itself. */
+  /** The coroutine that the stack belongs to. Undefined for the script itself. */
   readonly coroutine: Userdata | undefined
-  /** Their use of the JavaScript stack. Generated code adds to it in functions with many variables. */
+  /**
+   * The calls' use of the JavaScript stack, in the units of `depthMax`.
+   * Generated code adds to it in functions with many variables.
+   */
   depth = 0
-  /** Less for a coroutine, which runs on top of the one that has resumed it. */
+  /** The limit of `depth`. It is lower for a coroutine, which runs on top of the one that has resumed it. */
   depthMax: number = depthMax
-  /** The number of calls. The lists can be longer. */
+  /** The number of calls. `sites` and `#depths` can be longer, with stale entries. */
   count = 0
   readonly sites: string[] = []
   /** The `depth` before each call. */
@@ -22,7 +25,7 @@ export class CallStack {
     this.coroutine = coroutine
   }
 
-  /** It is as good as a new one for the next script. */
+  /** Whether the stack is empty, so that the next script can reuse it. */
   get isUnused(): boolean {
     return this.count === 0 && this.depth === 0 && this.coroutine === undefined
   }
@@ -31,7 +34,7 @@ export class CallStack {
     return 2 * this.depth >= this.depthMax
   }
 
-  /** Errors: `LuaError`. */
+  /** Adds a call that takes `weight` of the depth. Errors: `LuaError`, at a stack overflow. */
   push(site: string, weight: number): void {
     const { depth, count } = this
     if (depth >= this.depthMax) throw overflowAt(site)

@@ -49,7 +49,7 @@ function coroutineOf(args: Arguments): Coroutine {
   return coroutine
 }
 
-/** True and the values that it yields or returns, or false and its error. */
+/** Resumes a coroutine. Returns true and the values that it yields or returns, or false and its error. */
 function* resume(
   machine: Machine,
   coroutine: Coroutine,

@@ -1,13 +1,15 @@
 /** The JavaScript code of a Lua expression. */
 export interface Expression {
   readonly code: string
-  /** A call or `...` can stand for several values, `boolean` is true or false in JavaScript as well. */
+  /**
+   * A `call` or `varargs` (`...`) can stand for several values. The code of a `boolean` is true or false in JavaScript as well.
+   */
   readonly kind: 'value' | 'constant' | 'boolean' | 'call' | 'varargs'
-  /** For error messages, such as `local 'x'`. */
+  /** The description for error messages, such as `local 'x'`. */
   readonly name?: string
-  /** For a call: its code after `return`. */
+  /** For a call: its code as a tail call, after `return`. */
   readonly tailCall?: string
-  /** Set if something can be assigned: a local variable has only its code, others an object and a key. */
+  /** Set if the expression can be assigned to: 'local' for a variable, which needs only `code`, or else an object and a key. */
   readonly target?: { readonly object: string; readonly key: string; readonly site: string } | 'local'
 }
 
@@ -58,7 +60,9 @@ export function list(values: readonly Expression[]): string {
   return `[${codes.join(', ')}]`
 }
 
-/** `callee` and `site` are code. `isResumable`: so is the function that makes the call. */
+/**
+ * Returns the expression for a call. `callee` and `site` are code. `isResumable` says whether the calling function is resumable.
+ */
 export function call(
   callee: string,
   values: readonly Expression[],

@@ -43,13 +43,13 @@ export function formatString(args: Arguments): Result {
   )
 }
 
-/** Zeros come after the sign and the `0x`. */
+/** Pads a number with zeros, after its sign and its `0x`. */
 function padZeros(text: string, width: number): string {
   const start = /^[-+ ]?(0[xX])?/.exec(text)?.[0] ?? ''
   return start + text.slice(start.length).padStart(width - start.length, '0')
 }
 
-/** Without the width. Returns undefined for an unknown letter. */
+/** Formats one argument, without the padding to its width. Returns undefined for an unknown letter. */
 function formatOne(
   args: Arguments,
   at: number,
@@ -115,7 +115,7 @@ function toUnsigned(number: number): bigint {
   return BigInt.asUintN(64, number >= 2 ** 63 ? BigInt(number) : toInteger(number))
 }
 
-/** As x86 converts to 64 bits: an out-of-range value becomes the smallest integer. */
+/** Converts a number to a 64-bit integer as x86 does: a value that is out of range becomes the smallest integer. */
 export function toInteger(number: number): bigint {
   const isInRange = number >= -(2 ** 63) && number < 2 ** 63
   return isInRange ? BigInt(Math.trunc(number)) : -(2n ** 63n)

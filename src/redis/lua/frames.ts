@@ -9,10 +9,10 @@ import { LuaError, type Result, type Value } from './values.ts'
 /** Why frames stop: the host wants a pause, or `coroutine.yield` passes these values. */
 export type Suspension = 'pause' | readonly Value[]
 
-/** It yields `call` or `tail` when a call that it makes is pending, and then gets the result. */
+/** A running resumable function. It yields `call` or `tail` when a call that it makes is pending, and then gets the result. */
 export type Frame = Generator<'call' | 'tail' | Suspension, Result, Result>
 
-/** After the values of `coroutine.yield`, it gets those of `coroutine.resume`. */
+/** A call that can stop. After it has yielded the values of `coroutine.yield`, it gets those of `coroutine.resume`. */
 export type Suspendable = Generator<Suspension, Result, Result>
 
 /** The part of the machine that frames need. */
@@ -28,7 +28,9 @@ export const framePending: readonly Value[] = []
 /** A function returns this when its caller must make its tail call (a trampoline). */
 export const tailCallPending: readonly Value[] = []
 
-/** The result of the frame of the innermost call. `mayYield`: it is the body of a coroutine. */
+/**
+ * Runs the frame of the innermost call, and those that it calls, and returns its result. `mayYield`: it is a coroutine's body.
+ */
 export function* runFrames(machine: FrameSource, first: Frame, mayYield: boolean): Suspendable {
   const callers: Frame[] = []
   const areTailCalls: boolean[] = []
@@ -39,7 +41,7 @@ export function* runFrames(machine: FrameSource, first: Frame, mayYield: boolean
     const step = frame.next(result)
     if (step.done === true) {
       result = step.value
-      // As in plain functions, the first caller that still has work makes the tail calls.
+      // As in plain functions, a pending tail call is made by the nearest caller that is not itself in a tail call.
       while (result === tailCallPending && areTailCalls.at(-1) !== true) result = machine.replaceCall()
       const next = result === framePending ? machine.takeFrame() : callers.pop()
       if (next === undefined) return result

@@ -6,7 +6,7 @@ import { LuaError } from './values.ts'
 export interface Token {
   /** Keywords are symbols, too. */
   readonly type: 'name' | 'number' | 'string' | 'symbol' | 'end'
-  /** As in the source, but without the escapes of a string. */
+  /** The token's text as in the source, but without the escapes of a string. */
   readonly source: string
   /** The value of a number or string. */
   readonly value: number | string
@@ -51,7 +51,7 @@ export class Lexer {
     this.#chunk = chunk
   }
 
-  /** Errors: `LuaError`, such as `unfinished string near 'x'`. */
+  /** Returns the next token. Errors: `LuaError`, such as `unfinished string near 'x'`. */
   next(): Token {
     this.#skip()
     const line = this.#line
@@ -99,7 +99,7 @@ export class Lexer {
     return match
   }
 
-  /** Spaces and comments. */
+  /** Skips spaces and comments. */
   #skip(): void {
     for (;;) {
       const code = this.#source.charCodeAt(this.#position)
@@ -154,7 +154,7 @@ export class Lexer {
     }
   }
 
-  /** `quote` and `before` are for the error. */
+  /** Reads the escape after a backslash. `quote` and `before` are only for the error message. */
   #escaped(quote: string, before: string): string {
     const digits = this.#match(decimalCode)?.[0]
     if (digits !== undefined) {

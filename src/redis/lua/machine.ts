@@ -16,16 +16,16 @@ type TailCall = readonly [callee: LuaFunction, site: string, values: readonly Va
 
 /** The stack depth of calling a metamethod. */
 const methodDepth = 2
-/** Values that a function can return, as in Lua. */
+/** The most values that a function can return, as in Lua. */
 export const unpackedMax = 7_999
-/** Values of one call: they are on the stack, too. */
+/** The most arguments of one call. They take room on the JavaScript stack, too. */
 const valueCountMax = 10_000
 /** The longest `__index` chain, as in Lua. */
 const chainMax = 100
 /** V8 hashes a longer string by its length alone, so a table compares it with its other keys of that length. */
 const hashedSizeMax = 16_383
 
-/** The runtime of translated scripts: their code calls Lua's operators here. `sites` explains the parameter `site`. */
+/** The runtime of translated scripts: their code calls Lua's operators here. The file `sites` explains the parameter `site`. */
 export class Machine {
   readonly meter: Meter
   readonly globals: Table = new Table()
@@ -40,9 +40,9 @@ export class Machine {
   readonly pending: readonly Value[] = framePending
   /** The stack of the running coroutine. */
   stack: CallStack = new CallStack()
-  /** The script that runs has resumable functions, so what it loads must have them, too. */
+  /** Whether the running script has resumable functions, so that the code that it loads must have them, too. */
   isResumable = false
-  /** The script has caught a stack overflow, which Redis may not have had. */
+  /** Whether the script has caught a stack overflow, which Redis may not have had. */
   hasOverflowed = false
   readonly #stringSizeMax: number
   #tailCall: TailCall | undefined
@@ -61,7 +61,7 @@ export class Machine {
     return this.call(script, '', values)
   }
 
-  /** The same with a step for each pause that the check asks for, as far as the script is resumable. */
+  /** Like `run`, with a step for each pause that the check asks for, as far as the script is resumable. */
   *runInSteps(script: LuaFunction, values: readonly Value[] = none): Steps<Result> {
     const call = this.callSuspendable(script, values, false)
     for (let step = call.next(); ; step = call.next()) {
@@ -111,8 +111,8 @@ export class Machine {
   }
 
   /**
-   * Generated code calls as `call2` does, with any number of values. So each Lua call is its own JavaScript call site, where V8
-   * can inline the callee.
+   * Returns a callee as a JavaScript function. Generated code calls that itself, as `call2` does, with any number of values. So
+   * each Lua call is its own JavaScript call site, where V8 can inline the callee.
    */
   callable(callee: Value): LuaFunction {
     return typeof callee === 'function' ? callee : this.#standIn(callee)
@@ -159,7 +159,7 @@ export class Machine {
     }
   }
 
-  /** What a function returns to go on in this frame. */
+  /** Registers a frame. A function returns the result of this to make its caller run that frame. */
   defer(frame: Frame): Result {
     this.#frame = frame
     return framePending
@@ -171,7 +171,7 @@ export class Machine {
     return frame
   }
 
-  /** A `call` by the host that can pause. `mayYield`: it is the body of a coroutine. */
+  /** Like `call`, for the host, but it can pause. `mayYield`: the callee is the body of a coroutine. */
   *callSuspendable(callee: Value, values: readonly Value[], mayYield: boolean): Suspendable {
     const begun = this.begin(callee, '', values)
     return this.leave(begun === framePending ? yield* runFrames(this, this.takeFrame(), mayYield) : begun)
@@ -183,7 +183,10 @@ export class Machine {
     return this.#beginTailCall()
   }
 
-  /** A pause stays due, for the first caller that can make it. */
+  /**
+   * Runs the pending frame to its end without pausing.
+   * A pause that was asked for stays due, for the first caller that can make it.
+   */
   #finishFrame(): Result {
     const { meter } = this
     const frames = runFrames(this, this.takeFrame(), false)
@@ -194,7 +197,7 @@ export class Machine {
     }
   }
 
-  /** Calls a value that is no function through its `__call`. */
+  /** Returns a function that calls a value that is no function through its metamethod `__call`. */
   #standIn(callee: Value): LuaFunction {
     return (...values) => {
       const [method, site] = [this.metamethod(callee, '__call'), this.stack.siteAt(1)]
@@ -298,7 +301,7 @@ export class Machine {
     throw errorAt(site, 'loop in settable')
   }
 
-  /** Without metamethods. Library functions have no site of their own. */
+  /** Sets a field without metamethods. Library functions pass no `site`, because they have none of their own. */
   setRaw(table: Table, key: Value, value: Value, site?: string): void {
     if (table.isReadonly || key === undefined || Number.isNaN(key)) throw this.#refusal(table, key, site)
     this.meter.spend(2 * costs.field)
@@ -368,13 +371,13 @@ export class Machine {
       const shown = left === undefined ? describe(a, site, 1) : describe(b, site, 2)
       throw errorAt(site, `attempt to concatenate ${shown}`)
     }
-    // V8 copies nothing yet.
+    // No copying is charged, because V8 joins strings lazily.
     this.checkSize(left.length + right.length, 0)
     this.meter.spend(costs.concatenation)
     return left + right
   }
 
-  /** A string, or a number as one. */
+  /** Returns a string, or a number as a string. Undefined for any other value. */
   stringOf(value: Value): string | undefined {
     if (typeof value === 'number') this.meter.spend(value % 1 === 0 ? costs.allocation : 6 * costs.conversion)
     return asString(value)
@@ -420,7 +423,7 @@ export class Machine {
     return a <= b
   }
 
-  /** Most strings differ early. `Meter.expect` covers the others. */
+  /** Charges for at most 1,024 bytes, because most strings differ early. `Meter.expect` covers the others. */
   #chargeComparison(a: string, b: string): void {
     this.meter.spend(costs.field + Math.min(a.length, b.length, 1_024))
   }
@@ -433,7 +436,10 @@ export class Machine {
     return this.isAtMost(b, a, site)
   }
 
-  /** `layout` has a letter for each field: v for a value, and k for a key with its value. The rest are values. */
+  /**
+   * Runs a table constructor. `layout` has a letter for each field: v for a value, k for a key with its value. Any further
+   * `values` are positional.
+   */
   table(values: Value[], layout = '', site = ''): Table {
     this.meter.spend(costs.allocation + 2 * values.length)
     if (layout === '') return Table.constructed(values)
@@ -442,7 +448,7 @@ export class Machine {
       : this.#mixed(values, layout, site)
   }
 
-  /** `pairs` has each key before its value. */
+  /** Makes a table of `pairs`, in which each key precedes its value. */
   #record(pairs: readonly Value[], site: string): Table {
     const table = new Table()
     for (let i = 0; i < pairs.length; i += 2) this.setRaw(table, pairs[i], pairs[i + 1], site)
@@ -470,7 +476,7 @@ export class Machine {
     return table
   }
 
-  /** Undefined if the values do not have the same metamethod. */
+  /** Compares two values with a metamethod. Undefined if they do not both have the same one. */
   #compare(name: string, a: Value, b: Value, site: string): boolean | undefined {
     const method = this.metamethod(a, name)
     if (method === undefined || method !== this.metamethod(b, name)) return undefined
@@ -562,7 +568,7 @@ export function asString(value: Value): string | undefined {
 
 function refuseOrder(a: Value, b: Value, site: string): never {
   const [left, right] = [typeName(a), typeName(b)]
-  // Lua tells types apart by their third letter.
+  // Like Lua, this tells the names of types apart by their third letter.
   throw errorAt(
     site,
     `attempt to compare ${left[2] === right[2] ? `two ${left} values` : `${left} with ${right}`}`,

@@ -45,7 +45,7 @@ export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table 
     deg: (args) => (args.number(1) * 180) / Math.PI,
     rad: (args) => (args.number(1) * Math.PI) / 180,
     ldexp: (args) => {
-      // In two halves, because the power alone can be out of range.
+      // The exponent is applied in two halves, because the power alone can be out of range.
       const half = Math.trunc(args.integer(2) / 2)
       return args.number(1) * 2 ** half * 2 ** (args.integer(2) - half)
     },
@@ -73,7 +73,7 @@ export function makeMathLibrary(machine: Machine, random: RandomNumbers): Table 
   })
 }
 
-/** Unlike in `Math.max`, a NaN wins only as the first argument. */
+/** Returns the maximum or minimum of the arguments. Unlike in `Math.max`, a NaN wins only as the first argument. */
 function extreme(args: Arguments, isBetter: (number: number, best: number) => boolean): number {
   let best = args.number(1)
   for (let at = 2; at <= args.values.length; at++) {

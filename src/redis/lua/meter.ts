@@ -17,7 +17,7 @@ export const costs = {
   /** A call of a library function, and each value or item that one handles. */
   libraryCall: 40,
   item: 20,
-  /** Between a number and a string. */
+  /** A conversion between a number and a string. */
   conversion: 150,
   /** A byte that JavaScript copies or compares by itself, and one that our code looks at. */
   copiedByte: 0.25,
@@ -26,18 +26,21 @@ export const costs = {
   error: 2_000,
 } as const
 
-/** Well below a millisecond. */
+/** The usual steps between two checks, which take well below a millisecond. */
 const stepsBetweenChecks = 131_072
-/** Steps between two checks, times the longest string. So no more than 64 MiB are copied or compared between them. */
+/**
+ * The limit for the steps between two checks times the size of the longest string. So no more than 64 MiB are copied or compared
+ * between checks without being counted.
+ */
 const hiddenWorkMax = 2 ** 29
 
 /** Counts the work of a script. */
 export class Meter {
-  /** Resumable code pauses at its next call, or the next pass of a loop. Whoever gets that pause clears this. */
+  /** If true, resumable code pauses at its next call or the next pass of a loop. The code that handles the pause clears this. */
   isPauseDue = false
   readonly #check: Check
   #interval = stepsBetweenChecks
-  /** The steps until the next check, and their value after the last one. */
+  /** The steps that are left until the next check, and how many were left right after the last one. */
   #left = stepsBetweenChecks
   #granted = stepsBetweenChecks
 
@@ -55,7 +58,7 @@ export class Meter {
     return steps
   }
 
-  /** Call it before the work. `steps` is an integer. */
+  /** Counts work before it is done. `steps` is an integer. */
   spend(steps: number): void {
     // NaN leads to a check, too. The counter stays a small integer, which V8 does not box.
     if (steps <= this.#left) this.#left = (this.#left - steps) | 0

@@ -10,7 +10,9 @@ const numberForm = new RegExp(
 
 const integerForm = /^-?[0-9]+$/
 
-/** No sensible numeral is longer. Without a limit, a script could parse a huge one repeatedly at the cost of one step. */
+/**
+ * The longest numeral. No sensible one is longer, and without a limit, a script could parse a huge one again and again cheaply.
+ */
 const numberSizeMax = 2_000
 
 /** The number that a string stands for, as `strtod` of C reads it, or undefined. Errors: `LimitError`. */
@@ -35,12 +37,12 @@ function parseHexadecimal(text: string): number {
   return Number(`0x${whole}${fraction}`) * 2 ** (Number(exponent) - 4 * fraction.length)
 }
 
-/** As `pow` of C, for which these powers are not NaN. */
+/** Like `pow` of C, which gives 1 for these cases where `**` gives NaN. */
 export function power(base: number, exponent: number): number {
   return base === 1 || (base === -1 && Math.abs(exponent) === Number.POSITIVE_INFINITY) ? 1 : base ** exponent
 }
 
-/** As `tostring`: with 14 digits. */
+/** Formats a number as `tostring` does, with 14 significant digits. */
 export function formatNumber(number: number): string {
   if (number % 1 === 0 && number < 1e14 && number > -1e14 && (number !== 0 || 1 / number > 0))
     return `${number}`
@@ -70,7 +72,7 @@ export function formatFixed(number: number, precision: number): string {
   if (special !== undefined) return special
   const sign = number < 0 || Object.is(number, -0) ? '-' : ''
   const size = Math.abs(number)
-  // From there on, JavaScript writes exponents.
+  // From 1e21 on, `toFixed` writes an exponent.
   if (size >= 1e21) return `${sign}${BigInt(size)}${precision > 0 ? `.${'0'.repeat(precision)}` : ''}`
   // JavaScript has at most 100 digits after the point, which only `%.99g` exceeds.
   if (precision > 100) return formatFixed(number, 100) + '0'.repeat(precision - 100)
@@ -96,7 +98,9 @@ function formatSpecial(number: number): string | undefined {
   return number === Number.NEGATIVE_INFINITY ? '-inf' : undefined
 }
 
-/** JavaScript rounds a half up, and C to the even digit. `exact` has more digits of the same number. */
+/**
+ * Corrects the rounding of a half: JavaScript rounds it up, and C to the even digit. `exact` has more digits of the same number.
+ */
 function roundHalfToEven(rounded: string, exact: string): string {
   const rest = exact.slice(rounded.includes('.') ? rounded.length : rounded.length + 1)
   const isHalf = /^50*$/.test(rest)

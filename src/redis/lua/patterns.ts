@@ -5,7 +5,7 @@ import { none, type Value } from './values.ts'
 /** Part of the string that a pattern in parentheses has matched. */
 interface Capture {
   readonly first: number
-  /** -1 while it is open, and -2 if it is only a position. */
+  /** The length of the capture: -1 while it is open, and -2 if it captures only a position. */
   size: number
 }
 
@@ -114,7 +114,7 @@ export class Matcher {
     return at
   }
 
-  /** Greedy, or lazy for `-`. */
+  /** Matches a repeated item and the rest of the pattern: greedily for `*` and `+`, lazily for `-`. */
   #repeat(first: number, item: number, end: number, suffix: number): number {
     const text = this.#text
     let at = first

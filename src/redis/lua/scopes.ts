@@ -1,4 +1,4 @@
-/** Registers of a frame in one unit of `CallStack.depth`. */
+/** This many variables and temporaries of a frame make one unit of `CallStack.depth`. */
 const registersPerUnit = 32
 
 export interface Variable {
@@ -15,12 +15,12 @@ export class FunctionScope {
   /** Whether `...` is in its body, and whether its variable `arg` is. */
   usesVarargs = false
   namesArg = false
-  /** It has a call or a loop. Any other function is short, and needs no generator to be resumable. */
+  /** Whether the function has a call or a loop. Any other function is short, and needs no generator to be resumable. */
   canBeLong = false
-  /** The locals that are in scope. */
+  /** The number of locals that are in scope. */
   localCount = 0
   loopCount = 0
-  /** How many variables it has in all its blocks: each takes room in every frame. */
+  /** How many variables the function has in all its blocks. Each takes room in every frame. */
   variableCount = 0
   #waiting = 0
   #waitingMost = 0
@@ -49,7 +49,7 @@ interface Declared {
 
 /** The variables in scope at the current position of the source. */
 export class Scopes {
-  /** In the order of their declarations, and the same by their names. */
+  /** The variables in the order of their declarations, and by their names. */
   readonly #variables: Declared[] = []
   readonly #byName = new Map<string, Declared[]>()
   readonly #functions: FunctionScope[] = []
@@ -73,7 +73,7 @@ export class Scopes {
     this.#functions.pop()
   }
 
-  /** Returns its name in JavaScript. */
+  /** Declares a local variable, and returns its name in JavaScript. */
   declare(name: string): string {
     const code = `${name}${this.unique()}`
     const declared = { name, code, owner: this.function }
@@ -98,7 +98,7 @@ export class Scopes {
     return { code: found.code, kind: found.owner === this.function ? 'local' : 'upvalue' }
   }
 
-  /** For `release`, which ends the scope of the variables declared after it. */
+  /** Returns a mark for `release`, which ends the scope of the variables that are declared after it. */
   mark(): number {
     return this.#variables.length
   }

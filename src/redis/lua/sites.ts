@@ -14,13 +14,13 @@ export function errorAt(site: string, text: string): LuaError {
   return new LuaError(location === '' ? text : `${location}: ${text}`, location)
 }
 
-/** `operand` counts from 1. */
+/** Describes an operand of a site for an error message. `operand` counts from 1. */
 export function describe(value: Value, site: string, operand: number): string {
   const name = site.split('|')[operand]
   return name ? `${name} (a ${typeName(value)} value)` : `a ${typeName(value)} value`
 }
 
-/** The name under which a function was called there. */
+/** Returns the name under which a function was called at a site. */
 export function calleeOf(site: string): { readonly name: string; readonly isMethod: boolean } {
   const [, kind, name = '?'] = /\|(\w+) '([^|]*)'/.exec(site) ?? []
   return { name, isMethod: kind === 'method' }

@@ -24,7 +24,7 @@ export function* sort(args: Arguments): Frame {
       ? machine.isLess(a, b, '')
       : machine.is(machine.first(machine.call2(order, '', a, b)))
   }
-  // The order function can change the table.
+  // A copy is sorted, because the order function can change the table.
   machine.meter.spend(2 * table.list.length)
   const items = [...table.list]
   const ranges: (readonly [first: number, last: number])[] = [[0, items.length - 1]]

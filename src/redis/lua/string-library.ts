@@ -63,7 +63,7 @@ export function makeStringLibrary(machine: Machine): Table {
   return library
 }
 
-/** Only the letters of ASCII have two cases. */
+/** Changes the case of a string. Only the letters of ASCII have two cases. */
 function changeCase(args: Arguments, letters: RegExp, change: (text: string) => string): string {
   const [{ machine }, text] = [args, args.string(1)]
   machine.meter.spend(text.length)

@@ -61,7 +61,7 @@ function insert(args: Arguments): Result {
   if (at >= 1 && at <= list.length && !table.isReadonly) {
     machine.meter.spend(list.length - at)
     list.splice(at - 1, 0, value)
-    // The longer list may now reach a key in the hash part.
+    // The last element is set again through `set`, because the longer list may now reach a key in the hash part.
     const last = list.pop()
     table.set(list.length + 1, last)
   } else {
@@ -79,7 +79,7 @@ function remove(args: Arguments): Result {
   const { list } = table
   const at = args.integer(2, list.length)
   if (at < 1 || at > list.length) return none
-  // Refuses a protected table.
+  // This write changes nothing, but fails for a read-only table.
   machine.setRaw(table, list.length, list.at(-1))
   if (at === list.length) {
     const last = list.at(-1)

@@ -2,9 +2,9 @@ import { Lexer, type Token } from './lexer.ts'
 import type { Meter } from './meter.ts'
 import type { LuaError } from './values.ts'
 
-/** Reading a token and writing its code. */
+/** The steps for reading a token and writing its code. */
 const stepsPerToken = 600
-/** A byte of a string can become six of code. */
+/** The steps for each byte of a token. A byte of a string can become six of code. */
 const stepsPerByte = 30
 
 /** The token stream of a script, with the parser's errors. */
@@ -70,7 +70,7 @@ export class Tokens {
     return this.error(`'${what}' expected`)
   }
 
-  /** It names the current token. */
+  /** Returns a syntax error that names the current token. */
   error(text: string): LuaError {
     return this.#lexer.error(text, this.current.source, this.current.line)
   }

@@ -13,14 +13,14 @@ import { aborted, type Meter } from './meter.ts'
 import { Scopes } from './scopes.ts'
 import { Tokens } from './tokens.ts'
 
-/** Nested blocks and expressions, as in Lua. */
+/** The deepest nesting of blocks and expressions, as in Lua. */
 const levelMax = 200
-/** The locals in scope in one function, as in Lua. JavaScript also limits the number of parameters. */
+/** The most locals in scope in one function, as in Lua. JavaScript also limits the number of parameters. */
 const localCountMax = 200
 /** The temporaries of a call while its arguments are evaluated, and those of an operator or a table. */
 const waitingForCall = 8
 const waitingForOperator = 4
-/** Operators in a row. JavaScript nests them, and its own parser has a limit. */
+/** The most operators or branches in a row. JavaScript nests them, and its own parser has a limit. */
 const chainMax = 1_000
 const chainTooLong = 'its code has more than 1,000 operators or branches in a row'
 
@@ -267,7 +267,7 @@ class Translator {
     return `${before}let ${variables.map((variable, at) => `${variable} = ${codes[at]}`).join(', ')}${after}`
   }
 
-  /** The code of exactly `count` values, and the code to run before and after them, all in source order. */
+  /** Adjusts a list of expressions to exactly `count` values. Returns their code, and the code to run before and after them. */
   #adjust(
     values: readonly Expression[],
     count: number,
@@ -476,7 +476,7 @@ class Translator {
     return this.#field(left, JSON.stringify(name), name, line)
   }
 
-  /** `key` is code, and `name` is for errors. */
+  /** Returns the expression for a field of `left`. `key` is code, and `name` is for error messages. */
   #field(left: Expression, key: string, name: string, line: number): Expression {
     const [object, site] = [single(left), this.#site(line, left)]
     const code = `$.index(${object}, ${key}, ${site})`
@@ -491,7 +491,7 @@ class Translator {
     return key
   }
 
-  /** `self` is the object of a method. */
+  /** Parses the arguments of a call, and returns its expression. `self` is the code of a method's object. */
   #call(callee: Expression, self?: string): Expression {
     const { type, line } = this.#tokens.current
     const scope = this.#scopes.function
@@ -576,7 +576,7 @@ class Translator {
     return { code, kind: 'value' }
   }
 
-  /** The function of the current scope. `first` is the count of tokens before it. */
+  /** Returns the code of the function of the current scope. `first` is the count of tokens before it. */
   #wrap(parameters: readonly string[], body: string, first: number): string {
     const { hasVarargs, weight, canBeLong } = this.#scopes.function
     const names = (hasVarargs ? [...parameters, '...$va'] : parameters).join(', ')

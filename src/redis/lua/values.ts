@@ -20,9 +20,9 @@ export class Userdata {
 /** An error that a script can catch. */
 export class LuaError {
   readonly value: Value
-  /** Such as `user_script:1`. */
+  /** Where the error was raised, such as `user_script:1`. */
   readonly location: string
-  /** The calls were nested too deeply. */
+  /** Whether this is a stack overflow. */
   isOverflow = false
 
   constructor(value: Value, location: string) {
@@ -39,7 +39,7 @@ interface Cursor {
   readonly rest: IterableIterator<[Value, Value]>
 }
 
-/** The traversals of one table with `next` that can continue after their key was removed. */
+/** How many traversals of one table with `next` can continue at a time after their key was removed. */
 const cursorCountMax = 4
 
 export class Table {
@@ -53,7 +53,7 @@ export class Table {
   /** The greatest length of `list` before it shrank. */
   #formerLength = 0
 
-  /** Owns `list`. */
+  /** The table takes ownership of `list`. */
   constructor(list: Value[] = []) {
     this.list = list
     this.#trim()
@@ -77,7 +77,7 @@ export class Table {
     return table
   }
 
-  /** Without the metatable. */
+  /** Returns the value of a key, ignoring the metatable. */
   get(key: Value): Value {
     if (typeof key === 'number') {
       const { list } = this
@@ -86,7 +86,7 @@ export class Table {
     return this.map?.get(key)
   }
 
-  /** Without the metatable. The key is neither nil nor NaN. */
+  /** Sets the value of a key, ignoring the metatable. The key must be neither nil nor NaN. */
   set(key: Value, value: Value): void {
     const { list } = this
     if (typeof key === 'number' && key > 0 && key <= list.length + 1 && key % 1 === 0) {
@@ -105,7 +105,7 @@ export class Table {
     if (value === undefined) this.map?.delete(key)
     else {
       this.map ??= new Map()
-      // A new key ends all traversals, as in Lua. A cursor may know it from an earlier position.
+      // A new key ends all traversals, as in Lua. A cursor could still name this key from an earlier position in the map.
       if (this.#cursors !== undefined && !this.map.has(key)) this.#cursors = undefined
       this.map.set(key, value)
     }
@@ -174,7 +174,10 @@ export class Table {
     return found
   }
 
-  /** V8 passes over the entries that were deleted, up to as many as the map has. */
+  /**
+   * Starts an iteration of `map`.
+   * V8 passes over deleted entries uncounted, up to as many as the map has, so the meter expects that.
+   */
   #walk(meter: Meter): IterableIterator<[Value, Value]> | undefined {
     meter.expect(this.map?.size ?? 0)
     return this.map?.entries()
