@@ -110,7 +110,7 @@ export class SizeClass {
 
   /** A page with room, or undefined if one must be added. */
   openPage(): CellPage | undefined {
-    if (this.#open.length === 0) this.keepLeaving()
+    if (this.#open.length === 0) this.cancelLeaving()
     return this.#open.length === 0 ? undefined : this.#open[this.#open.length - 1]
   }
 
@@ -150,7 +150,7 @@ export class SizeClass {
   }
 
   /** Stops emptying the leaving page and lets it take cells again, because the class has filled up. */
-  keepLeaving(): void {
+  cancelLeaving(): void {
     const page = this.leaving
     if (page !== undefined && page.usedCount < page.cellCount) this.#open.push(page)
     this.leaving = undefined
