@@ -5,13 +5,16 @@ import { headOf, recordsOf, splitIn } from './entry.ts'
 interface ChangedKey {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
-  /** Only of a string that is written whole. */
+  /** The new value, if the key is a string that is written whole. */
   readonly value: Uint8Array | undefined
   readonly isDelete: boolean
   readonly isOtherwise: false
 }
 
-/** A log entry for people, with each key that it changes once. Errors: `frame-malformed`, `format-unsupported`. */
+/**
+ * Returns a readable description of a log entry, which lists each changed key once. Errors: `frame-malformed`,
+ * `format-unsupported`.
+ */
 export function describePart(part: Uint8Array): {
   readonly kind: string
   readonly text: string

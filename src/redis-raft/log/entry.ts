@@ -29,12 +29,12 @@ export interface Notice {
   readonly strings: readonly string[]
 }
 
-/** A forwarded call has had effects. Its node learns this from the log if the leader fails before it responds. */
+/** Records that a forwarded call has had effects. The forwarding node learns this from the log if the leader fails to respond. */
 export interface CallResult {
   /** The id of the process that has forwarded the call. */
   readonly run: number
   readonly sequence: number
-  /** Empty if they were too large for the log. */
+  /** The encoded replies of the call. Empty if they were too large for the log. */
   readonly replies: Uint8Array
 }
 
@@ -54,7 +54,7 @@ export interface PartHead {
 
 export interface PartsOptions extends Omit<PartHead, 'isFirst' | 'isLast'> {
   readonly partBytesMax: number
-  /** The buffer of each part has so many unused bytes before it. Default: none. */
+  /** The number of unused bytes before each part in its buffer. Default: 0. */
   readonly spaceBytes?: number
 }
 
@@ -62,15 +62,15 @@ const version = 1
 const splitMark = 128
 const kinds = { continued: 0, effects: 1, result: 2, notice: 3 } as const
 const headBytesMax = 30
-/** A part of this size has a buffer of its own, which can be freed. */
+/** A part of at least this size gets a buffer of its own, which can be freed. */
 const ownBufferBytesMin = 2 * 1024
-/** For records until they are copied into their part. */
+/** Holds encoded records until they are copied into their part. */
 const slab = new Slab()
 const smallParts = new Slab()
-/** The pieces of the next part. All units share it: it is empty whenever one of them pauses. */
+/** The pieces of the next part. All runs of `partsOf` can share this writer, because it is empty whenever one of them yields. */
 const pieces = new ByteWriter()
 
-/** The parts of a commit unit. They are encoded as they are read. The bytes of a record need to last only until a pause. */
+/** Yields the parts of a commit unit, and encodes each on demand. The bytes of a record need not outlast the next yield. */
 export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): Iterable<Uint8Array> {
   const { term, timeMs, checksum, partBytesMax, spaceBytes = 0 } = options
   let { sequence } = options
@@ -116,7 +116,7 @@ export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): I
   yield takePart(true)
 }
 
-/** The entry by which a shard gives its upper slots to a new one. */
+/** Returns the log entry by which a shard gives its slots from `first` on to the new shard `group`. */
 export function encodeSplit({ group, first }: ShardStart): Uint8Array {
   const writer = new ByteWriter(16)
   writer.u8(splitMark)
@@ -125,7 +125,7 @@ export function encodeSplit({ group, first }: ShardStart): Uint8Array {
   return writer.view()
 }
 
-/** Undefined for a part. Errors: `frame-malformed`. */
+/** Returns the new shard if the entry is a split, and undefined if it is a part. Errors: `frame-malformed`. */
 export function splitIn(entry: Uint8Array): ShardStart | undefined {
   if (entry[0] !== splitMark) return undefined
   const reader = new ByteReader(entry, 1)
@@ -138,8 +138,8 @@ export function headOf(part: Uint8Array): PartHead {
 }
 
 /**
- * Whether a part counts in an entry of `term`, after the part `sequence`. It may have been proposed twice. And old logs can have
- * a part in an entry of a later term.
+ * Whether a part takes effect, given the `term` of its entry and the `sequence` of the last part that did. A part that was
+ * proposed twice does not. Nor does a part in an entry of a later term, which old logs can contain.
  */
 export function isNextPart(head: PartHead, term: number, sequence: number): boolean {
   return head.term === term && head.sequence === sequence + 1

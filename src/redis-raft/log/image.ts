@@ -3,13 +3,13 @@ import { effectsOf } from './entry.ts'
 import { effectsIn, type RedisMachine } from './machine.ts'
 import type { LogPosition } from './unit-reader.ts'
 
-/** The commit units that arrive while the snapshot is read. */
+/** The limit for the commit units that are buffered while the snapshot is read. */
 const waitingBytesMax = 256 * 1024 * 1024
 
 /**
- * The dataset at one committed moment, as chunks for `Dataset.apply`: a fuzzy snapshot, and then the effects that were committed
- * while it was read. Yields undefined while it waits for a script or a commit. It must be read to its end, or closed with
- * `return`. Returns the position of that moment.
+ * Yields an image, which is the dataset at one committed moment, as chunks for `Dataset.apply`: a fuzzy snapshot, and then the
+ * effects that were committed while it was read. Yields undefined while it waits for a script or a commit. The generator must be
+ * read to its end, or closed with `return`. Returns the position of that moment.
  *
  * Errors: `leader-changed` after a rollback, `overloaded`.
  */

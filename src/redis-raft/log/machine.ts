@@ -33,31 +33,31 @@ import type { LogPosition } from './unit-reader.ts'
 /** The uncommitted effects in the dataset of a node that leads, or has led. */
 export interface Speculation {
   readonly term: number
-  /** The commit units that they belong to, including the one that is still open. */
+  /** The number of commit units with uncommitted effects, including the unit that is still open. */
   readonly unitCount: number
-  /** The oldest of these is committed. */
+  /** Reports that the oldest of these units is committed. */
   committed(): void
   /** Undoes the effects. `isLost`: they are known to be in no log. Otherwise a snapshot may have replaced their entries. */
   rollBack(isLost: boolean): void
 }
 
-/** The calls come while an entry is applied. They must not use the dataset. */
+/** Receives the events of the log. Its methods are called while an entry is applied, and must not use the dataset. */
 export interface LogListener {
-  /** All entries of earlier terms that will ever be committed are applied. */
+  /** Called when a term begins: all entries of earlier terms that will ever be committed are applied. */
   termBegan(term: number): void
-  /** A snapshot replaces the state, so the notices and results of some entries may never come. */
+  /** Called when a snapshot replaces the state, so the notices and results of some entries may never come. */
   skipped(): void
   notice(notice: Notice): void
   result(result: CallResult): void
-  /** A commit unit with this time is applied. */
+  /** Called after each commit unit, with its time. */
   applied(timeMs: number): void
-  /** The shard has given slots to a child. */
+  /** Called when the shard has given slots to a child. */
   hasSplit?(): void
 }
 
 /** What a shard knows of its slots. */
 interface ShardSlots {
-  /** It has none from here on. A shard that has never split and has no parent knows only the last of all slots. */
+  /** The exclusive end of the shard's slots. It is `slotCount` for a shard that has no parent and has never split. */
   readonly end: number
   readonly children: readonly ShardStart[]
 }
@@ -75,7 +75,7 @@ interface SnapshotHead {
 }
 
 const snapshotVersion = 1
-/** Small keys fill it in half a millisecond. A write waits for a chunk in each of its turns. */
+/** Small keys fill a chunk of this size in half a millisecond. During a snapshot, a write waits for one chunk in each turn. */
 const snapshotChunkSize = 16 * 1024
 const chunkKinds = { head: 1, effects: 2, part: 3, end: 4, slots: 5 } as const
 const ignore = (): void => undefined
@@ -101,27 +101,27 @@ export class RedisMachine implements StateMachine<void> {
   appliedIndex = 0
   appliedTerm = 0
   digest = 0
-  /** The last part of `appliedTerm` that has counted. */
+  /** The sequence of the last part of `appliedTerm` that has taken effect. */
   sequence = 0
   /** The time of the last commit unit. */
   timeMs = 0
   /** Rises whenever the log changes the dataset. A read that has paused must not go on then. */
   changeCount = 0
-  /** The data after the last commit unit has another checksum than its leader's. */
+  /** True if this replica's checksum after the last commit unit differs from the leader's. */
   hasDiverged = false
   speculation: Speculation | undefined
   slots: ShardSlots = allSlots
-  /** Each gets the parts of every commit unit when it is applied. They are valid only during the call. */
+  /** Callbacks that get the parts of each commit unit when it is applied. The parts are valid only during the call. */
   readonly followers: Set<(parts: readonly Uint8Array[]) => void> = new Set()
   readonly #dataset: Dataset
   readonly #listener: LogListener
-  /** Of the commit unit that is incomplete. */
+  /** The parts so far of the commit unit that is incomplete. */
   #parts: Uint8Array[] = []
   #unitCount = 0
-  /** The dataset may show later commit units in part, until so many are applied. */
+  /** After a fuzzy snapshot, the dataset may show later commit units in part, until `#unitCount` reaches this number. */
   #exactFrom = 0
   #isApplying = false
-  /** Before the commit unit that is being applied. */
+  /** The moment of the dataset before the commit unit that is being applied. */
   #unitStart: Moment | undefined
   #isRestoring = false
   #rollBackCount = 0
@@ -132,22 +132,22 @@ export class RedisMachine implements StateMachine<void> {
     this.#listener = listener
   }
 
-  /** The dataset is the result of a prefix of the committed log. */
+  /** Whether the dataset is the result of a prefix of the committed log. */
   get isExact(): boolean {
     return this.isAtRest && this.#unitCount >= this.#exactFrom
   }
 
-  /** Nobody is changing the dataset, or has left uncommitted effects in it. */
+  /** Whether nobody is changing the dataset, and it has no uncommitted effects. */
   get isAtRest(): boolean {
     return !this.#isApplying && !this.#isRestoring && this.speculation === undefined
   }
 
-  /** A script has paused after a change. */
+  /** Whether a script has paused after a change, which it may still undo. */
   get hasOpenChanges(): boolean {
     return this.#dataset.hasOpenChanges
   }
 
-  /** Undefined within a commit unit, and while a snapshot is installed. */
+  /** The position of the last applied entry. Undefined within a commit unit, and while a snapshot is installed. */
   get position(): LogPosition | undefined {
     if (this.#parts.length > 0 || this.#isRestoring) return undefined
     return { index: this.appliedIndex, term: this.appliedTerm, sequence: this.sequence }
@@ -177,7 +177,10 @@ export class RedisMachine implements StateMachine<void> {
     this.appliedIndex = index
   }
 
-  /** Undoes the speculation. `isLost`: its entries can no longer be committed. If they are after all, they apply like others. */
+  /**
+   * Undoes the speculation. `isLost` says that its entries cannot be committed any more. Entries that are committed after a
+   * rollback are applied as on a follower.
+   */
   rollBack(isLost: boolean): void {
     if (this.speculation === undefined) return
     this.speculation.rollBack(isLost)
@@ -185,7 +188,7 @@ export class RedisMachine implements StateMachine<void> {
     this.#voidReaders()
   }
 
-  /** The replica has ended, so the reads and images that have paused must not go on. */
+  /** Call it when the replica has ended. The reads and images that have paused then fail instead of going on. */
   abandon(): void {
     this.rollBack(false)
     this.#voidReaders()
@@ -205,7 +208,10 @@ export class RedisMachine implements StateMachine<void> {
     this.#listener.termBegan(term)
   }
 
-  /** A speculation that has outlived `#enter` is of this term, so the dataset has these effects already. */
+  /**
+   * Applies a complete commit unit. If a speculation has outlived `#enter`, it is of this term, and the dataset already has the
+   * effects.
+   */
   *#applyUnit(parts: readonly Uint8Array[], head: PartHead, index: number): Steps<void> {
     const { speculation } = this
     assert(speculation === undefined || speculation.term === head.term, 'a speculation ends with its term')
@@ -233,7 +239,7 @@ export class RedisMachine implements StateMachine<void> {
     this.#listener.applied(head.timeMs)
   }
 
-  /** A split that was proposed again finds its slots gone. */
+  /** Gives the slots from `child.first` on to the child. A split that was proposed twice finds them gone, and does nothing. */
   *#applySplit(child: ShardStart, index: number): Steps<void> {
     const { end, children } = this.slots
     if (child.first < end) {
@@ -279,7 +285,10 @@ export class RedisMachine implements StateMachine<void> {
 
   flushed(): void {}
 
-  /** The division asks for no further turn: the snapshots after a split visit all keys, and so do most of it. */
+  /**
+   * Does a step of background work. Dividing the keys after a split asks for no further turn: the snapshots after a split visit
+   * all keys, and so do most of that work.
+   */
   maintain(): boolean {
     this.#dataset.divideSome()
     return this.#dataset.tidySome()

@@ -2,11 +2,11 @@ import { joinChunks } from '../../redis/dataset/index.ts'
 import type { LoggedEntry } from '../../replication/groups/index.ts'
 import { effectsOf, headOf, isNextPart, splitIn } from './entry.ts'
 
-/** An entry between two commit units. It is the same on all replicas. */
+/** Identifies a log entry that lies between two commit units. It is the same on all replicas. */
 export interface LogPosition {
   readonly index: number
   readonly term: number
-  /** The last part of that term that has counted. */
+  /** The sequence of the last part of that term that has taken effect. */
   readonly sequence: number
 }
 
@@ -21,7 +21,10 @@ export class UnitReader {
     this.#sequence = sequence
   }
 
-  /** The chunks of the commit units that end in these next entries. Undefined at a split, which removes keys without effects. */
+  /**
+   * Takes the next entries, and returns the effects of the commit units that end in them. Returns undefined at a split, which
+   * removes keys without effects.
+   */
   read(entries: readonly LoggedEntry[]): Iterable<Uint8Array> | undefined {
     const units: Uint8Array[][] = []
     for (const { term, content } of entries) {
