@@ -33,17 +33,20 @@ interface ClusterChannelsOptions {
 }
 
 const tickMs = 100
-/** So often, a node without a leader repeats that caches are void. */
+/** A node without a leader tells its tracking clients again to drop their caches after this many ticks. */
 const ticksPerReminder = 10
-/** The subscribers of a node that has been out of reach for so long no longer count. */
+/** The subscribers of a node that has been unreachable for this long are not counted as receivers. */
 const goneMs = 1_000
-/** A new leader waits so long for the registrations of nodes that seem to be up. */
+/** A new leader waits up to `settleMsMax` for the registrations of reachable nodes, and checks every `settleLookMs`. */
 const [settleMsMax, settleLookMs] = [200, 5]
-/** Requests wait so long for an earlier subscription. That covers an election. */
+/** The longest wait of a request for an earlier subscription. It covers an election. */
 const subscribingMsMax = 5_000
-/** A subscription with more names is slow by itself. It must not hold up other clients, so it begins with its confirmation. */
+/**
+ * A subscription with more than `smallNamesMax` names is slow by itself. It holds up other clients for at most `largeMsMax`, so
+ * it is sure to get messages only from its confirmation on.
+ */
 const [smallNamesMax, largeMsMax] = [1_000, 500]
-/** The end of a subscription needs no majority, but waits so long for its last messages. That covers an election. */
+/** The longest wait of an ending subscription for its last messages. It covers an election. The end needs no majority. */
 const lastMessagesMsMax = 3_000
 const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reachable from this one.' }
 
@@ -60,7 +63,7 @@ export class ClusterChannels implements SharedChannels {
   #ticker: Timer | undefined
   #tickCount = 0
   #hadLeader = false
-  /** Its clients may track keys that only a replica can follow. */
+  /** True once this node has had a replica. Its clients may then track keys whose changes only a replica sees. */
   #hadReplica = false
   #isStopped = false
 
@@ -144,7 +147,7 @@ export class ClusterChannels implements SharedChannels {
     registry.isSettled = true
   }
 
-  /** A node that is out of reach may come back, and apply the entry then. */
+  /** Whether a message may have a subscriber on another node. Unreachable nodes count: they may return and apply the entry. */
   *mayReach(message: Message): Steps<boolean> {
     const registry = this.#currentRegistry()
     for (const id of this.#otherNodes()) {
@@ -156,7 +159,7 @@ export class ClusterChannels implements SharedChannels {
 
   async catchUp(waitMs: number): Promise<Reply | undefined> {
     const { consistent, time } = this.#options
-    // The first use creates the group. A read is retried in any case.
+    // Without a replica, the group may not exist yet. Any request creates it, and a read is always safe to retry.
     const [reply = null] = consistent.routes.hasReplica ? [] : await consistent.run(1, [['DBSIZE']])
     if (isError(reply)) return reply
     const endMs = time.monotonicMs() + waitMs
@@ -198,7 +201,7 @@ export class ClusterChannels implements SharedChannels {
     return (await this.catchUp(lastMessagesMsMax)) === undefined && !isError(reply)
   }
 
-  /** Resolves with false if `work` takes longer. */
+  /** Resolves with the result of `work`, or with false after `ms`. */
   async #atMost(ms: number, work: Promise<boolean>): Promise<boolean> {
     const { promise: timeout, resolve } = Promise.withResolvers<boolean>()
     const timer = this.#options.time.startTimer(ms, () => resolve(false))
@@ -211,7 +214,8 @@ export class ClusterChannels implements SharedChannels {
     const isOwn = group?.leader === self && group.term === this.#appliedTerm
     const [first = '', second = ''] = strings
     if (kind === noticeKinds.message || kind === noticeKinds.shardMessage) {
-      // The tail begins at the end of the log.
+      // A replay brings old messages, which are dropped. A node without a replica gets none: its tail begins at the end of the
+      // log.
       if (!this.#isReplaying || !hasReplica) server.deliver(first, second, kind === noticeKinds.shardMessage)
     }
     // The leader has told its own clients when it ran the commands.
@@ -233,7 +237,7 @@ export class ClusterChannels implements SharedChannels {
     return this.#registry
   }
 
-  /** Follows the leader, now and with each tick. */
+  /** Points the registrar at the current leader, at once and after each tick. */
   #follow(): void {
     if (this.#isStopped) return
     const { consistent, time } = this.#options
@@ -250,7 +254,7 @@ export class ClusterChannels implements SharedChannels {
     const { consistent, server } = this.#options
     const isReminder = ++this.#tickCount % ticksPerReminder === 0
     const { hasLeader, hasReplica } = this
-    // It frees the registry of a term that is over.
+    // This call frees the registry of a term that is over.
     this.#currentRegistry()
     if (server.channels.hasSubscribers) consistent.routes.listen()
     this.#hadReplica ||= hasReplica

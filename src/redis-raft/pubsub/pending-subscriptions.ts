@@ -1,15 +1,16 @@
 import { type Batch, type ConsistentStore, executeOn } from '../../redis/server/index.ts'
 
 /**
- * The subscriptions of this node that the leader does not know yet. Many libraries do not wait for the confirmation, and on one
- * Redis they need not: it subscribes before it reads the next request. So later requests that can publish wait here.
+ * The subscriptions of this node that the leader does not know yet. Many client libraries do not wait for the confirmation of
+ * SUBSCRIBE. With a single Redis they need not, because it subscribes before it reads the next request. To give the same order,
+ * later requests that can publish wait here.
  */
 export class PendingSubscriptions {
   readonly #hasNotifications: () => boolean
-  /** Resolves when all so far have ended. Undefined if there are none. */
+  /** Resolves when all subscriptions added so far have stopped being pending. Undefined if none is pending. */
   #all: Promise<unknown> | undefined
   #passedCount = 0
-  /** The subscriptions for which requests no longer wait. */
+  /** The number of subscriptions that are still pending, but have taken too long for requests to wait for them. */
   #lateCount = 0
 
   /** With keyspace notifications, any write can publish. */
@@ -17,7 +18,7 @@ export class PendingSubscriptions {
     this.#hasNotifications = hasNotifications
   }
 
-  /** `ended` must resolve soon. */
+  /** Makes requests that can publish wait for `ended`, which must resolve soon. */
   add(ended: Promise<void>): void {
     const all = Promise.all([this.#all, ended]).then(() => {
       if (this.#all === all) this.#all = undefined
@@ -25,7 +26,10 @@ export class PendingSubscriptions {
     this.#all = all
   }
 
-  /** Requests no longer wait for a subscription until `ended`. The result tells whether one that can publish has passed it. */
+  /**
+   * Notes a subscription that is pending until `ended`, but for which requests do not wait. The returned function tells whether a
+   * request that can publish has overtaken it.
+   */
   addLate(ended: Promise<unknown>): () => boolean {
     const before = this.#passedCount
     this.#lateCount++
@@ -33,7 +37,7 @@ export class PendingSubscriptions {
     return () => this.#passedCount > before
   }
 
-  /** A store whose messages do not overtake these subscriptions. */
+  /** Returns a wrapper of `store` whose messages do not overtake these subscriptions. */
   before(store: ConsistentStore): ConsistentStore {
     return {
       execute: (batches, done, form) => {

@@ -6,7 +6,7 @@ import { type NameCount, writeRegistration } from './registration.ts'
 
 /** The leader of the group as this node knows it. */
 interface Leadership {
-  /** 0n if it is unknown. */
+  /** The id of the leader, or 0n if it is unknown. */
   readonly leader: NodeId
   readonly term: number
 }
@@ -20,9 +20,9 @@ interface RegistrarOptions {
   readonly time: Time
 }
 
-/** One registration is a few milliseconds of work for the leader. */
+/** These limits keep one registration at a few milliseconds of work for the leader. */
 const [batchCountMax, batchBytesMax] = [512, 256 * 1024]
-/** With more names that wait, it is cheaper to begin again. */
+/** With more changed names than this, it is cheaper to register all names again. */
 const waitingCountMax = 1_000_000
 const timeoutMs = 1_000
 const retryMs = 50
@@ -31,13 +31,15 @@ const retryMs = 50
 export class Registrar {
   readonly #options: RegistrarOptions
   #leadership: Leadership = { leader: 0n, term: 0 }
-  /** Names that have changed since they were sent, each after the digit of its kind. */
+  /** The names that have changed since they were sent, each prefixed with the index of its kind. */
   #changed = new StringSet()
-  /** The names that the leader has not got since the first registration. Undefined: the next one is a first. */
+  /** The names that the full registration has yet to send. Undefined if the next registration starts a full one. */
   #unsent: Iterator<string, void> | undefined
   #isComplete = false
   #number = 0
-  /** Counts the loops of `#send`. A new leader need not wait for a request to the old one. */
+  /**
+   * Identifies the current loop of `#send`. A new leader gets a new loop, which does not wait for a request to the old leader.
+   */
   #loop = 0
   #isSending = false
   /** Callers of `whenRegistered`, each with the number of changes that must be registered for it. */
@@ -99,7 +101,7 @@ export class Registrar {
   }
 
   async #send(loop: number): Promise<void> {
-    // The other names of the same request join the registration.
+    // This pause lets the other names of the same request join the registration.
     await Promise.resolve()
     while (loop === this.#loop) {
       if (this.#isComplete && this.#changed.size === 0) {

@@ -15,11 +15,11 @@ export interface Registration {
   /** A random id of the node's process. */
   readonly run: number
   readonly term: number
-  /** Increases by one with each registration of the run. */
+  /** The sequence number, which rises by one with each registration of the process. */
   readonly number: number
-  /** It replaces all earlier ones. */
+  /** True if this registration replaces all earlier ones of the node. */
   readonly isFirst: boolean
-  /** With it, the leader has every name that the node had at the first one. */
+  /** True once the leader has been sent every name that the node had at its `isFirst` registration. */
   readonly isComplete: boolean
   readonly counts: readonly NameCount[]
 }

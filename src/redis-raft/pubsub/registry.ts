@@ -13,7 +13,7 @@ interface Registered {
 /** What the leader of one term knows about the subscriptions of the other nodes. */
 export class Registry {
   readonly term: number
-  /** Commands no longer wait for registrations. */
+  /** True once commands have stopped waiting for the registrations of this term. */
   isSettled = false
   settling: Promise<void> | undefined
   readonly #nodes = new Map<NodeId, Registered>()
@@ -26,7 +26,7 @@ export class Registry {
   accept({ node, run, term, number, isFirst, isComplete, counts }: Registration): boolean {
     if (term !== this.term) return false
     const known = this.#nodes.get(node)
-    // It has arrived twice, or after a later one.
+    // The registration is a duplicate, or a later one has overtaken it.
     if (known?.run === run && number <= known.number) return true
     const isNext = known?.run === run && number === known.number + 1
     if (!isFirst && !isNext) return false
@@ -44,7 +44,7 @@ export class Registry {
     return this.#nodes.get(node)?.channels
   }
 
-  /** The node has no acknowledged subscription that `channelsOf` lacks. */
+  /** Whether `channelsOf` has every subscription that the node has acknowledged. */
   isComplete(node: NodeId): boolean {
     return this.#nodes.get(node)?.isComplete === true
   }
