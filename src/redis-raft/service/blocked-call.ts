@@ -2,15 +2,15 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Presence, Waiter } from '../../redis/server/index.ts'
 
-/** One attempt of a call that may block, at the leader. It can end while its client stays, and tries again. */
+/** One attempt of a call that may block, at the leader. The attempt can end while its client stays connected and is retried. */
 export class BlockedCall implements Waiter {
-  /** The node of its client. */
+  /** The node to which the client is connected. */
   readonly node: NodeId
   readonly isCutOff: () => boolean
   presence = (): Presence => 'here'
   served: (reply: Reply) => void = () => undefined
   hasLeft = false
-  /** Made on first use: a call that finds an element needs none. */
+  /** Created on first use, because a call that finds an element at once needs no signal. */
   #gone: AbortController | undefined
 
   constructor(node: NodeId, isCutOff: () => boolean) {
@@ -24,7 +24,7 @@ export class BlockedCall implements Waiter {
     return this.#gone.signal
   }
 
-  /** It takes nothing from now on. */
+  /** Withdraws the attempt, so that it takes no element from now on. */
   leave(): void {
     this.hasLeft = true
     this.#gone?.abort()

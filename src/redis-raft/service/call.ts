@@ -4,15 +4,18 @@ import type { RedisMachine } from '../log/index.ts'
 
 /** A pipeline on its way to the leader. */
 export interface Call extends PipelineCall {
-  /** As of its arrival. */
+  /** The user as whom the client was logged in when the call arrived. */
   readonly user: string | undefined
-  /** The node of the client knows that database 0 is consistent. */
+  /** True if the client's node knows that database 0 is consistent. */
   readonly hasDatabaseZero: boolean
-  /** It may block, and has waited before. So its client may have left long after it sent the request. */
+  /** True if the call may block and has waited before. Its client may then have left long after it sent the request. */
   readonly isResumed: boolean
   /** The end of the shard's slots, as the node of the client knows it. 0 for the unsharded databases. */
   readonly slotEnd: number
-  /** When a late write was sent, on this node's clock. It ends in `retry` if it could undo a write that has run since then. */
+  /**
+   * Set only for a late write, which was delayed and whose client has closed: when it was sent, on this node's clock. The attempt
+   * ends in `retry` if it could undo a write that has run since then.
+   */
   readonly lateSinceMs: number | undefined
 }
 
@@ -21,13 +24,13 @@ export type Outcome<Result> = Result | 'retry' | 'unknown'
 
 export type Attempt<Result> = Outcome<Result> | Promise<Outcome<Result>>
 
-/** Gets an attempt as `Done` gets replies. */
+/** The callback that gets the outcome of an attempt, or a promise of it. */
 export type Attempted<Result> = (attempt: Attempt<Result>) => void
 
 /** How long a call waits for a leader, or for the commit of its effects. An election takes one to two seconds. */
 export const waitMsMax = 10_000
 
-/** Tells `done` of an attempt when it has ended. After `undefined`, another caller tells it. */
+/** Passes the outcome of an attempt to `done`, once it is known. If that is `undefined`, somebody else will call `done`. */
 export function passOn<Result>(
   attempt: Outcome<Result> | Promise<Outcome<Result> | undefined>,
   done: Attempted<Result>,
@@ -49,12 +52,14 @@ export function mayWrite({ batches }: Call): boolean {
   return batches.some(hasWrite)
 }
 
-/** Whether the shard has given slots away that the caller takes for its own. */
+/** Whether the shard has given away slots that the calling node still assigns to it. */
 export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 'slots'>): boolean {
   return slotEnd > slots.end
 }
 
-/** Begins and resumes work only while the data that it reads is still there. Otherwise it is closed, with `retry`. */
+/**
+ * Runs the work of `begin`, and checks `isValid` before each step. Once the check fails, it closes the work and returns `retry`.
+ */
 export function whileValid<Result>(
   begin: () => Result | Steps<Result>,
   isValid: () => boolean,

@@ -27,7 +27,7 @@ interface ConsistentRedisOptions
   readonly catalog: Catalog
   readonly nodes: Pick<NodeTable, 'all' | 'list' | 'listMembers'>
   readonly rpc: NodeRpc
-  /** It has no replica of group 0. */
+  /** True if this node has no replica of group 0. */
   readonly isDataMember: boolean
 }
 
@@ -37,7 +37,7 @@ const createMsMax = 5_000
 export class ConsistentRedis implements ConsistentDatabases {
   /** The group of these databases. */
   readonly routes: RedisGroup
-  /** By number, the groups that get RPCs. */
+  /** The groups that receive RPCs on this node, by group number. */
   readonly groups: Map<number, RedisGroup> = new Map()
   readonly #options: ConsistentRedisOptions
   readonly #stopListening: () => void
@@ -72,24 +72,24 @@ export class ConsistentRedis implements ConsistentDatabases {
     })
   }
 
-  /** Undefined while this node has no replica. */
+  /** This node's replica of the Raft group, or undefined if it has none. */
   get group(): Group<void> | undefined {
     return this.routes.group
   }
 
-  /** A client has used these databases, as far as this node knows. */
+  /** Whether a client has ever used these databases, as far as this node knows. */
   get exists(): boolean {
     return this.#options.catalog.get(groupEntryName) !== undefined || this.routes.location.term > 0
   }
 
-  /** This node applies all their changes, or will from their first use. */
+  /** Whether this node applies all changes of these databases, or will from their first use. */
   get hasReplica(): boolean {
     const { routes } = this
     if (routes.group !== undefined || routes.failure !== undefined) return routes.hasReplica
     return !this.exists && !this.#options.isDataMember
   }
 
-  /** For operators. */
+  /** Descriptions of failures, for operators. */
   get problems(): readonly string[] {
     const { failure } = this.routes
     return failure === undefined ? [] : [`the consistent Redis databases have stopped: ${failure}`]
@@ -117,7 +117,10 @@ export class ConsistentRedis implements ConsistentDatabases {
     return withStreamEnds(new ClientStore(this.routes, client), () => this.group?.isOnlyVoter !== true)
   }
 
-  /** Runs requests for this node itself, with all permissions. Errors are replies. With `isTransaction`, there is one, a list. */
+  /**
+   * Runs requests for this node itself, with all permissions, and returns their replies, including errors. With `isTransaction`,
+   * they run as one transaction, whose only reply is a list.
+   */
   async run(
     databaseNumber: number,
     requests: readonly (readonly string[])[],
@@ -161,7 +164,7 @@ export class ConsistentRedis implements ConsistentDatabases {
     if (this.routes.failure === undefined) await this.start()
   }
 
-  /** Asks the core nodes in turn. */
+  /** Asks one core node after the other to create the group, until one succeeds. */
   async #openAtCore(): Promise<void> {
     const { nodes, rpc } = this.#options
     const message = { group: redisGroupNumber, node: this.routes.self, run: 0, term: 0, number: 0 }

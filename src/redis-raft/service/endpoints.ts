@@ -7,7 +7,7 @@ import type { Endpoint } from '../../redis/slots/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 
 interface EndpointsOptions {
-  /** The name of the gossip entry with the address, and the RPC that asks for it. */
+  /** The name of the gossip entry that holds the address. `kind` is the RPC that asks a node for it. */
   readonly entry: string
   readonly kind: RpcKind
   readonly self: NodeId
@@ -21,7 +21,7 @@ interface EndpointsOptions {
 const cachedMs = 100
 /** Some clients give up on CLUSTER SLOTS after a second. */
 const responseMsMax = 400
-/** Gossip has the address by then, unless the node no longer serves. */
+/** How long an address from an RPC is kept. Gossip has the address by then, unless the node has stopped serving. */
 const toldMsMax = 60_000
 
 /**
@@ -34,7 +34,7 @@ export class Endpoints {
   readonly #options: EndpointsOptions
   /** The responses of nodes whose address was not in the gossip. */
   readonly #told = new Map<NodeId, { readonly address: string; readonly untilMs: number }>()
-  /** The entry of this node, when `#all` was read. */
+  /** This node's gossip entry at the time when `#all` was computed. */
   #own: string | undefined
   #all: ReadonlyMap<NodeId, Endpoint> = new Map()
   #readMs = Number.NEGATIVE_INFINITY
@@ -78,7 +78,7 @@ export class Endpoints {
       const address = utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax })) ?? ''
       this.#told.set(id, { address, untilMs: time.monotonicMs() + toldMsMax })
     } catch (error) {
-      // The address also comes by gossip.
+      // A failed RPC is ignored, because the address also comes by gossip.
       if (!isQuorateError(error)) throw error
     }
   }

@@ -1,8 +1,8 @@
 import type { Batch, Request } from '../../redis/server/index.ts'
 
-/** The list is made in one step. */
+/** The limit for the list of keys, which is built without a pause. */
 const keyCountMax = 2_048
-/** A script declares keys that it may never use, so only its first one counts. */
+/** The key range (first, last, step) of a script. A script declares keys that it may never use, so only its first key counts. */
 const firstOfScript = [3, 3, 1] as const
 const noKeys: readonly string[] = []
 

@@ -20,7 +20,7 @@ export const diskFull: Reply = {
 
 /**
  * Runs reads on the committed data of this node: for READONLY clients of a follower, which may be behind the leader, and for all
- * clients of an only voter whose disk is full.
+ * clients of a group's only voter if its disk is full.
  */
 export class FollowerReads {
   readonly engine: Engine
@@ -49,7 +49,10 @@ export class FollowerReads {
     })
   }
 
-  /** `isStalled`: no leader could do better, so a write gets its error here. A transaction with one is refused as a whole. */
+  /**
+   * Whether the call can run on this replica. `isStalled` says that this node is the only voter and its disk is full: a single
+   * write then gets its error here, and the caller refuses a transaction with a write as a whole.
+   */
   canRun(call: Call, isStalled: boolean): boolean {
     const { batches, watchCount } = call
     if (watchCount > 0 || !this.#machine.isExact) return false
@@ -58,7 +61,7 @@ export class FollowerReads {
     )
   }
 
-  /** `retry`: an entry was applied while the reads paused. */
+  /** Returns the replies, or `retry` if an entry was applied while the reads paused. */
   run(call: Call): Replies | 'retry' | Promise<readonly Reply[] | 'retry'> {
     return call.client.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call))
   }

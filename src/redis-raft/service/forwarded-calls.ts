@@ -17,7 +17,9 @@ export interface ForwardedCallsOptions {
   readonly leadership: Leadership
   readonly server: Pick<RedisServer, 'loginOf' | 'proxyClient' | 'state'>
   readonly time: Time
-  /** By run: no attempt up to this one may begin any more. It outlasts the leadership. */
+  /**
+   * For each forwarding process (run), the sequence up to which no attempt may begin any more. The map outlasts the leadership.
+   */
   readonly fences: Map<number, number>
   isReachable(node: NodeId): boolean
   hasDatabaseZero(): boolean
@@ -27,22 +29,22 @@ export interface ForwardedCallsOptions {
 interface Origin {
   readonly node: NodeId
   readonly run: number
-  /** By sequence. */
+  /** The attempts of this process, by sequence. */
   readonly attempts: Map<number, Attempt>
   readonly proxies: ProxyClients
 }
 
-/** Gives an RPC the response to one call, once. Returns false if it has no room, and has sent `pending` instead. */
+/** Gives a waiting RPC the response to one call, once. Returns false if the RPC had no room for it, and got `pending` instead. */
 type Respond = (response: Uint8Array) => boolean
 type Reject = (error: unknown) => void
 
 interface Attempt {
-  /** Undefined until its call is decoded, and if that cannot block. */
+  /** The blocked state of the call. Undefined until the call is decoded, and if it cannot block. */
   blocked: BlockedCall | undefined
   hasLeft: boolean
-  /** That of the RPC that waits for this attempt. */
+  /** Responds to the RPC that waits for this attempt. Undefined while none waits. */
   respond: Respond | undefined
-  /** Kept until an RPC takes it. */
+  /** The response of an attempt that has ended. It is kept until an RPC takes it. */
   response: Uint8Array | undefined
   /** When `respond` last changed. */
   sinceMs: number
@@ -50,7 +52,7 @@ interface Attempt {
 
 /** An RPC gets `pending` after this time, so the origin can tell a blocked call from a lost one. */
 export const pollMs = 1_000
-/** Without a poll for so long, the origin counts as gone, and its blocked client pops nothing. */
+/** Without a poll for this long, the origin counts as gone, and its blocked client pops nothing. */
 export const leaseMs = 2_000
 /** The limit for the response to a bundle. Polls fetch the replies that do not fit. */
 const bundledBytesMax = 1024 * 1024
@@ -58,7 +60,7 @@ const bundledBytesMax = 1024 * 1024
 /** The leader's end of forwarding, for one term. */
 export class ForwardedCalls {
   readonly #options: ForwardedCallsOptions
-  /** By run. */
+  /** The forwarding processes, by their random id (run). */
   readonly #origins = new Map<number, Origin>()
 
   constructor(options: ForwardedCallsOptions) {
@@ -100,12 +102,12 @@ export class ForwardedCalls {
     }
   }
 
-  /** The term has ended. */
+  /** Drops all proxy clients. Call it when the term has ended. */
   end(): void {
     for (const origin of this.#origins.values()) origin.proxies.clear()
   }
 
-  /** The clients of the node's earlier processes have gone. */
+  /** Registers a new process of a node. The clients of the node's earlier processes have gone, so their state is dropped. */
   #addOrigin(node: NodeId, run: number): Origin {
     for (const earlier of this.#origins.values()) {
       if (earlier.node !== node) continue
@@ -118,7 +120,10 @@ export class ForwardedCalls {
     return origin
   }
 
-  /** The attempt or its response was lost. The log tells the origin which, once the attempt can no longer arrive late. */
+  /**
+   * Answers a poll for an unknown attempt: either the attempt or its response was lost. The fence keeps the attempt from running
+   * if it arrives late. After that, the log tells the origin whether it has run.
+   */
   async #fence(run: number, sequence: number): Promise<Uint8Array> {
     const { fences, leadership } = this.#options
     fences.set(run, Math.max(fences.get(run) ?? 0, sequence))
@@ -168,7 +173,7 @@ export class ForwardedCalls {
       })
   }
 
-  /** Both tasks take their places now. So a later write, which may be newer, cannot overtake this one. */
+  /** Queues the decoding and the start of a large call together, so that a later write cannot overtake the call between them. */
   async #decodeAndBegin(steps: Steps<ReceivedCall>, begin: (call: ReceivedCall) => void): Promise<void> {
     const { turns } = this.#options.server.state
     let call: ReceivedCall | undefined
@@ -179,9 +184,10 @@ export class ForwardedCalls {
   }
 
   #mayBegin({ run }: Origin, { sequence, call }: NumberedCall<ReceivedCall>): boolean {
-    // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
+    // The origin may know before this node that database 0 was converted to a consistent one. Until this node knows it too, it
+    // would refuse a SELECT, and FLUSHALL would spare database 0.
     const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
-    // It also checks the commands of transactions and scripts, so it must not have older permissions.
+    // The leader checks the commands of transactions and scripts, so its permissions must not be older than the origin's.
     const isAhead = call.accessCount > this.#options.server.loginOf(undefined).accessCount
     return !isEarly && !isAhead && sequence > (this.#options.fences.get(run) ?? 0)
   }
@@ -213,7 +219,7 @@ export class ForwardedCalls {
     })
   }
 
-  /** A later RPC takes the place of an earlier one. */
+  /** Makes an RPC wait for the attempt. An earlier RPC that still waits gets `pending`. */
   #wait(origin: Origin, sequence: number, attempt: Attempt, respond: Respond): void {
     this.#dismiss(attempt)
     attempt.respond = respond
@@ -248,7 +254,7 @@ function leave(attempt: Attempt): void {
   attempt.blocked?.leave()
 }
 
-/** For an RPC about a single call. */
+/** Returns the `Respond` of an RPC about a single call, which has room for any response. */
 function whole(resolve: (response: Uint8Array) => void): Respond {
   return (response) => {
     resolve(response)

@@ -25,19 +25,19 @@ export interface ForwarderOptions {
   readonly run: number
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly time: Time
-  /** Undefined while this node does not hear the events of the log. */
+  /** Returns the leader, or undefined while this node does not receive the events of the log. */
   leader(): Target | undefined
-  /** Resolves with true when it has heard those of all entries that are committed now. */
+  /** Resolves with true when this node has received the events of all entries that are committed now. */
   catchUp(): Promise<boolean>
   isReachable(node: NodeId): boolean
 }
 
 interface Attempt extends Target, NumberedCall {
-  /** This node hears of every entry that can name it. */
+  /** True as long as this node receives every log entry that could name the attempt. */
   isTraced: boolean
-  /** The log has named it, without its replies. */
+  /** True once the log has named the attempt, which shows that it had effects. */
   hasRun: boolean
-  /** Only for a call that may block. */
+  /** Aborts when the client has left. Like `mayHaveLeft`, it is set only for a call that may block. */
   readonly gone: AbortSignal | undefined
   readonly mayHaveLeft: (() => boolean) | undefined
   readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
@@ -53,19 +53,19 @@ interface Bundle extends Target {
 
 /** A response that takes longer counts as lost. */
 const responseMsMax = 3 * pollMs
-/** The slowest transfer of a large call that is waited for. */
+/** The slowest transfer rate that the timeout of a large call allows for. */
 const bytesPerMs = 5_000
 const retryMs = 50
-/** A bundle leaves at once when it has so many calls or bytes. A call of this size travels alone. */
+/** A bundle is sent at once when it reaches either limit. A call that reaches `bundleBytesMax` by itself is sent alone. */
 const bundleCountMax = 128
 const bundleBytesMax = 64 * 1024
 
 /** Sends calls to the leader, and finds out what became of them. */
 export class Forwarder {
-  /** Attempts since the start. */
+  /** The number of attempts so far, which is also the sequence of the last one. */
   count = 0
   readonly #options: ForwarderOptions
-  /** By sequence. */
+  /** The attempts without an outcome, by sequence. */
   readonly #attempts = new PendingMap<number, Attempt>()
   #bundle: Bundle | undefined
 
@@ -85,7 +85,10 @@ export class Forwarder {
     return new Set(this.#attempts.keys())
   }
 
-  /** One attempt. `gone` cancels it if it is blocked, and `mayHaveLeft` keeps it off the roll. */
+  /**
+   * Sends one attempt, and resolves with its outcome. `gone` cancels a blocked attempt. While `mayHaveLeft` returns true, roll
+   * calls do not report the client as connected.
+   */
   send(
     call: Call,
     target: Target,
@@ -114,7 +117,10 @@ export class Forwarder {
     return promise.finally(() => gone.removeEventListener('abort', cancel))
   }
 
-  /** The response to a roll call of the leader for that run. An attempt that this node has given up is not in it either. */
+  /**
+   * Returns the response to the leader's roll call for the process `run`: the blocked attempts whose clients are still connected.
+   * An attempt that this node has given up is left out.
+   */
   async roll(run: number): Promise<Uint8Array> {
     // After a stall, the roll call may be read before the connections that have closed meanwhile.
     await readPendingInput(this.#options.time)
@@ -130,7 +136,7 @@ export class Forwarder {
     if (target !== undefined) void this.#ask(target, this.#message('unwatch', target.term, clientId))
   }
 
-  /** An applied entry names a call. */
+  /** Call it when an applied entry names a call. If the entry has the replies, the attempt ends with them. */
   logged({ run, sequence, replies }: CallResult): void {
     const attempt = run === this.#options.run ? this.#attempts.get(sequence) : undefined
     if (attempt === undefined) return
@@ -139,12 +145,14 @@ export class Forwarder {
     if (typeof response !== 'string') this.#end(attempt, response)
   }
 
-  /** The log has named all calls of earlier terms that have had effects. */
+  /** Ends the attempts of earlier terms. By now the log has named all of them that have had effects. */
   termBegan(term: number): void {
     for (const attempt of this.#attempts.values()) if (attempt.term < term) this.#conclude(attempt)
   }
 
-  /** A snapshot replaces entries that may name any attempt. */
+  /**
+   * Call it when a snapshot replaces entries. They may have named any open attempt, so the log cannot prove that one has not run.
+   */
   skipped(): void {
     for (const attempt of this.#attempts.values()) attempt.isTraced = false
   }
@@ -157,7 +165,7 @@ export class Forwarder {
   #enqueue(attempt: Attempt): void {
     const { leader, term, call, gone } = attempt
     const bytes = bytesOf(call)
-    // A blocked call would hold back the response to its whole bundle, and a bundle has no place for an age.
+    // A blocked call would hold back the response to its whole bundle, and a bundle has no field for the age of a late write.
     const isAlone = gone !== undefined || call.lateSinceMs !== undefined || bytes >= bundleBytesMax
     if (isAlone || term !== this.#bundle?.term) this.#flush()
     if (isAlone) {
@@ -177,7 +185,7 @@ export class Forwarder {
     const beganMs = this.#bundle?.beganMs ?? 0
     this.#bundle = undefined
     if (first === undefined) return
-    // Their clients may have given up during a stall, which a retry finds out.
+    // If a stall has held up the bundle, its clients may have given up. A retry checks that.
     if (this.#options.time.monotonicMs() - beganMs >= delayMsMin)
       for (const attempt of attempts) this.#end(attempt, 'retry')
     else if (attempts.length === 1) this.#sendAlone(first)
@@ -265,7 +273,7 @@ export class Forwarder {
     return writeMessage({ type, group, node, run, term, number, ...body })
   }
 
-  /** No further entry will name the attempt. */
+  /** Ends an attempt that no further entry will name: with `retry` if the log proves that it has not run, else with `unknown`. */
   #conclude(attempt: Attempt): void {
     this.#end(attempt, attempt.isTraced && !attempt.hasRun ? 'retry' : 'unknown')
   }

@@ -19,7 +19,8 @@ interface FreezeOptions {
 const pollMs = 5
 
 /**
- * One committed moment, with all writes that the machine has applied. Unlike an image, it can be read key by key.
+ * Returns the data at one committed moment, with all writes that the machine has applied. Unlike an image, it can be read key by
+ * key.
  * Error: `timeout`.
  */
 export async function freeze({ machine, dataset, leadership, time }: FreezeOptions): Promise<Frozen> {
@@ -35,7 +36,10 @@ export async function freeze({ machine, dataset, leadership, time }: FreezeOptio
   throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')
 }
 
-/** The same on a node without a replica, which holds a copy of all data meanwhile. Errors: `overloaded`, those of the image. */
+/**
+ * Like `freeze`, for a node without a replica. The node loads the image into memory, and holds that copy of all data while the
+ * result is in use. Errors: `overloaded`, those of the image.
+ */
 export async function freezeImage(
   image: AsyncIterable<Uint8Array>,
   options: { readonly budget?: NodeBudget | undefined; readonly time: Time; readonly random: () => number },

@@ -3,10 +3,10 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 
 /** The catalog entry that makes every member start the group. It is JSON, with the ids of the first `voters` in hex. */
 export const groupEntryName = 'redis/group'
-/** Above the groups of topics, and below the local ones. */
+/** The number of the Raft group. It lies above the numbers of the partition groups, and below those of the local groups. */
 export const redisGroupNumber = 0x4000_0000
 
-/** Undefined until a client has used a consistent database. */
+/** Returns the voters with which the group was created, or undefined until a client has used a consistent database. */
 export function firstVoters(catalog: Catalog): readonly NodeId[] | undefined {
   const entry = catalog.get(groupEntryName)
   if (entry === undefined) return undefined
@@ -18,7 +18,7 @@ export function encodeGroupEntry(voters: readonly NodeId[]): Uint8Array {
   return utf8Encode(JSON.stringify({ voters: voters.map(formatId) }))
 }
 
-/** Does nothing if the group exists. Errors: those of `Catalog.update`. */
+/** Writes the group's catalog entry, unless it exists. Errors: those of `Catalog.update`. */
 export function createGroup(
   catalog: Catalog,
   voters: () => readonly NodeId[],

@@ -21,7 +21,10 @@ export class ImageTransfers {
     this.#time = time
   }
 
-  /** The next chunks. The first request opens the image. Errors: `overloaded`, `cancelled`, those of the image. */
+  /**
+   * Returns the next chunks of the transfer `id`. Only its first request passes `open`. Errors: `overloaded`, `cancelled`, those
+   * of the image.
+   */
   async next(id: string, open: (() => Image) | undefined): Promise<Uint8Array> {
     if (open !== undefined && this.#open.size >= transfersMax)
       throw new QuorateError('overloaded', `${transfersMax} copies of the Redis data are being read already`)
@@ -56,7 +59,7 @@ export class ImageTransfers {
   }
 }
 
-/** `next` gets one response of `ImageTransfers`. */
+/** Yields the image that another node sends. `next` fetches one response of its `ImageTransfers`. */
 export async function* receiveImage(next: (isFirst: boolean) => Promise<Uint8Array>): Image {
   for (let isFirst = true; ; isFirst = false) {
     const reader = new ByteReader(await next(isFirst))

@@ -1,8 +1,9 @@
 /**
  * service: serves the consistent Redis databases on one node, whether it leads their group, follows it, or has no replica.
  *
- * The path of a pipeline: the `ClientStore` of its connection makes a _call_ of it. If this node leads, `Leadership` runs the
- * call and `UnitWriter` logs the effects. Otherwise the `Forwarder` sends it to the leader, where `ForwardedCalls` receives it.
+ * A _run_ is one process of a node, named by a random id. An _attempt_ is one try of a call. The path of a pipeline: the
+ * `ClientStore` of its connection makes a _call_ of it. If this node leads, `Leadership` runs the call and `UnitWriter` logs the
+ * effects. Otherwise the `Forwarder` sends it to the leader, where `ForwardedCalls` receives it.
  * A follower runs a call that only reads itself, in `LinearizableReads`.
  *
  * Invariants

@@ -25,23 +25,26 @@ type Replied = readonly Reply[]
 /** A call that waits for its barrier. */
 interface Waiter {
   readonly sinceMs: number
-  /** Undefined once it was called. */
+  /** Ends the wait. Undefined once it was called. */
   resolve: ((hasPassed: boolean) => void) | undefined
 }
 
-/** The keys of a call are looked up without a pause. */
+/** A call with more keys goes to the leader, because a follower looks up all keys of a call without a pause. */
 const keyCountMax = 4_096
 const waitingCountMax = 64 * 1024
-/** A call waits for its barrier twice as long as the leader takes for a read, and within these bounds. */
+/** A call waits for its barrier for `min` plus twice the round trip of a read at the leader, and for at most `max`. */
 const patienceMs = { min: 25, max: 500 }
 const barrierMsMax = 3_000
-/** After a late barrier, the leader gets all reads for a multiple of the time that it took. */
+/** After a barrier that came too late, all reads go to the leader for `factor` times its duration, and for at most `msMax`. */
 const rest = { factor: 4, msMax: 2_000 }
-/** A forwarded read is tried here again at this interval. So many of those that it has overtaken may still wait at the leader. */
+/**
+ * A forwarded read is tried again on this node every `afterMs`. At most `countMax` reads that were answered in this way may still
+ * be open at the leader.
+ */
 const overtaking = { afterMs: 500, countMax: 16 * 1024 }
 /** The rest of a pipeline waits for the next call after this time. */
 const callMsMax = 2
-/** An entry that is applied during a pause voids the whole call, so only a long command pauses. */
+/** A call does not pause before this time, because an entry that is applied during a pause voids the whole call. */
 const unpausedMs = 2 * callMsMax
 
 /**
@@ -50,10 +53,13 @@ const unpausedMs = 2 * callMsMax
  */
 export class LinearizableReads {
   readonly #options: LinearizableReadsOptions
-  /** The first still waits. In a Set, V8's outgrown tables would keep the requests of all calls until a full collection. */
+  /**
+   * The calls that wait for a barrier, oldest first. Resolved ones are removed when they reach the front. In a Set, V8's outgrown
+   * tables would keep the requests of all calls until a full collection.
+   */
   readonly #waiting = new RingQueue<Waiter>(waitingCountMax)
   #timer: Timer | undefined
-  /** The barriers whose calls have gone to the leader, and that have not ended yet. */
+  /** The number of barriers that are still open, although their calls have given up and gone to the leader. */
   #lateCount = 0
   #restsUntilMs = 0
   #overtakenCount = 0
@@ -105,7 +111,10 @@ export class LinearizableReads {
     return promise
   }
 
-  /** `retry`: the leader must run the call. It is not begun if `isWanted` has become false, because its client has gone on. */
+  /**
+   * Resolves with the replies, or with `retry` if the leader must run the call. The call does not begin if `isWanted` has become
+   * false, because its client has gone on by then.
+   */
   async run(call: Call, isWanted: () => boolean = () => true): Promise<readonly Reply[] | 'retry'> {
     if (!(await this.#passesBarrier())) return 'retry'
     return call.client.server.turns.runIsolated<Replies | 'retry'>(() =>
@@ -113,7 +122,7 @@ export class LinearizableReads {
     )
   }
 
-  /** The barriers end with the group. */
+  /** Cancels the timer. Open barriers end when the group stops. */
   stop(): void {
     this.#timer?.cancel()
   }
@@ -155,7 +164,7 @@ export class LinearizableReads {
     return dataset.hasExpiredAny(databaseNumber, keys, nowMs)
   }
 
-  /** Resolves with true when this replica has applied all that is committed now. With false if that takes too long. */
+  /** Resolves with true when this replica has applied all that is committed now, or with false if that takes too long. */
   #passesBarrier(): Promise<boolean> {
     const { group, time } = this.#options
     const { promise, resolve } = Promise.withResolvers<boolean>()
@@ -190,7 +199,7 @@ export class LinearizableReads {
     while (waiting.size > 0 && waiting.peek()?.resolve === undefined) waiting.shift()
   }
 
-  /** Barriers end in their order, so all calls give up with the oldest. */
+  /** Times the oldest waiting call. When it has waited too long, all calls give up, because barriers end in their order. */
   #watch(): void {
     const { reports, time } = this.#options
     const oldest = this.#waiting.peek()
@@ -209,7 +218,7 @@ export class LinearizableReads {
   }
 }
 
-/** The leader also gets the reads of a client that has a watch there. */
+/** Whether a follower may run the call. The reads of a client with a watch go to the leader, which holds the watch. */
 function isForFollower({ batches, watchCount, client }: Call): boolean {
   if (watchCount > 0 || client.isInternal) return false
   let keyCount = 0
@@ -221,7 +230,10 @@ function isForFollower({ batches, watchCount, client }: Call): boolean {
   return true
 }
 
-/** Infinity unless a follower can run the request: it names all its keys, and its reply follows from their values. */
+/**
+ * Returns the number of keys of a request, or Infinity if a follower cannot run it. A follower can if the request names all its
+ * keys, and its reply follows from their values.
+ */
 function keyCountOf(request: Request): number {
   const keys = isRead(request) && !request.command.flags.has('unreplicated') ? request.keys : undefined
   return keys?.every(isReported) === true ? keys.length : Number.POSITIVE_INFINITY

@@ -10,7 +10,7 @@ interface LogEventsOptions {
   readonly time: Time
   readonly tail: LogTail
   readonly listener: EventListener
-  /** For a request to this node itself. */
+  /** Returns the fields of the tail request with which this node reads the events of its own replica. */
   own(): Omit<TailRequest, 'after'>
 }
 
@@ -19,15 +19,15 @@ interface LogEventsOptions {
  * at the same index, so its clients notice nothing.
  */
 export class LogEvents {
-  /** The events come from the replica. */
+  /** True if the events come from this node's replica, false if from the tail. */
   isLocal = false
   readonly #options: LogEventsOptions
   readonly #recent = new RecentEvents()
-  /** Each ends the wait of a tail request. */
+  /** For each tail request that waits for a notice, a function that ends the wait. */
   readonly #waiting = new Set<() => void>()
   /** The tail has passed on the events up to this index. */
   #tailedIndex = 0
-  /** The entry of the last event of the replica. */
+  /** The index of the entry with the replica's latest event. */
   #eventIndex = 0
   #hasNotice = false
 
@@ -35,13 +35,13 @@ export class LogEvents {
     this.#options = options
   }
 
-  /** Whether the replica keeps its events for other nodes. */
+  /** Sets whether the replica keeps its recent events for other nodes. */
   keep(isWanted: boolean, machine: RedisMachine): void {
     if (isWanted === this.#recent.isKeeping) return
     this.#recent.restart(isWanted ? Math.max(machine.appliedIndex, this.#eventIndex) : undefined)
   }
 
-  /** Changes to the replica, unless that would lose events and `isUrgent` is false. */
+  /** Switches the stream to the replica. If that would lose events, it switches only with `isUrgent`. */
   useReplica(machine: RedisMachine | undefined, isUrgent: boolean): void {
     const { tail, own, listener } = this.#options
     if (this.isLocal) return
@@ -53,12 +53,16 @@ export class LogEvents {
     }
     this.#tailedIndex = tail.end() ?? 0
     this.isLocal = true
-    // The replica has entered its term while nobody listened. No call is open, or the tail would have run.
+    // The replica entered its term while nobody listened, so the term is reported here. No call is open, or the tail would have
+    // run.
     if (after === undefined && machine !== undefined && machine.appliedTerm > 0)
       listener.termBegan(machine.appliedTerm)
   }
 
-  /** Changes to the tail. `isUrgent`: also within an entry, whose other events are lost then. */
+  /**
+   * Switches the stream to the tail. In the middle of an entry it switches only with `isUrgent`, and loses the entry's other
+   * events.
+   */
   useTail(machine: RedisMachine, isUrgent: boolean): void {
     const { tail, listener } = this.#options
     const isWithinEntry = this.#eventIndex > machine.appliedIndex
@@ -69,7 +73,7 @@ export class LogEvents {
     tail.need()
   }
 
-  /** The replica has ended. */
+  /** Drops the kept events. Call it when the replica has ended. */
   forget(): void {
     this.#recent.restart(undefined)
     this.#eventIndex = 0
@@ -113,7 +117,10 @@ export class LogEvents {
     }
   }
 
-  /** On the leader. With `mayWait`, a request that has nothing urgent to fetch waits a moment for a notice. */
+  /**
+   * Returns the leader's response to a tail request. With `mayWait`, a request with nothing urgent to fetch waits a moment for a
+   * notice.
+   */
   async respond(request: TailRequest, machine: RedisMachine, mayWait: boolean): Promise<TailResponse> {
     this.keep(true, machine)
     const response = this.#read(request, machine)

@@ -22,7 +22,7 @@ interface LogTailOptions {
 export const tailWaitMs = 250
 const timeoutMs = 3_000
 const retryMs = 50
-/** The polls end so long after the last `need`. */
+/** Polling stops this long after the last call of `need`. */
 const lingerMs = 10_000
 
 /**
@@ -32,14 +32,14 @@ const lingerMs = 10_000
 export class LogTail {
   /** All events up to this index were passed on. Undefined: the tail has not begun. */
   position: number | undefined
-  /** As in the last response. False while the tail does not run. */
+  /** Whether the leader's last response said that its data exceeds `maxmemory`. False while the tail does not run. */
   isFull = false
   readonly #options: LogTailOptions
   #term = 0
   #neededUntilMs = Number.NEGATIVE_INFINITY
-  /** The node that the running loop polls. A new leader need not wait for a request to the old one. */
+  /** Identifies the running poll loop. A new leader gets a new loop, which does not wait for a request to the old leader. */
   #loop: { readonly leader: NodeId } | undefined
-  /** Counts the ends, so that a late response begins nothing. */
+  /** Counts the calls of `end`, so that a response that arrives after one does not restart the tail. */
   #endCount = 0
 
   constructor(options: LogTailOptions) {
@@ -55,7 +55,7 @@ export class LogTail {
     void this.#run(this.#loop)
   }
 
-  /** Returns the last position. */
+  /** Stops the tail, and returns its last position. */
   end(): number | undefined {
     const { position } = this
     this.position = undefined
@@ -80,7 +80,8 @@ export class LogTail {
     // Another response has overtaken this one.
     if (this.position !== after && (hasGap || after === undefined)) return false
     const sequences = open()
-    // This call began after the request, and its response has not arrived. The next request asks for its replies.
+    // A call that began after the request was sent is named without its replies. If that call is still open, the tail stops
+    // before it, and the next request asks for the replies.
     const missed = events.find((event) => 'sequence' in event && sequences.has(event.sequence))
     const [first, last] = [this.position ?? index, missed === undefined ? index : missed.index - 1]
     this.position = Math.max(first, last)

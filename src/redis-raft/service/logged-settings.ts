@@ -13,17 +13,18 @@ import type { Leadership } from './leadership.ts'
 
 interface LoggedSettingsOptions {
   readonly catalog: Pick<Catalog, 'get' | 'update'>
-  /** Those of the server that runs the group's commands. */
+  /** The settings of the server that runs the group's commands. */
   readonly settings: Settings
 }
 
-/** In the system database. It has the value of the catalog's entry, which is ASCII. */
+/** The key in the system database that holds a copy of the catalog's settings entry, which is ASCII. */
 const settingsKey = 'settings'
 const checkMsMax = 5_000
 
 /**
- * The settings of CONFIG SET in the data of a group. A change that decides about data is acknowledged only when every group has
- * it, so a leader follows it however old the catalog of its node is. The child of a split gets a copy with the system database.
+ * Keeps the settings of CONFIG SET in the data of a group. A change that affects data, such as eviction, is acknowledged only
+ * when every group has it. So a leader follows the change even if its node's catalog is behind. The child of a split gets a copy
+ * with the system database.
  */
 export class LoggedSettings {
   readonly #options: LoggedSettingsOptions
@@ -34,7 +35,7 @@ export class LoggedSettings {
     this.#options = options
   }
 
-  /** Call it before the first command of a term. */
+  /** Adopts the settings in the data if this node does not have them yet. Call it before the first command of a term. */
   follow(leadership: Leadership, dataset: Dataset): void {
     const { settings } = this.#options
     const logged = decodeSettings(utf8Encode(textIn(dataset)))
@@ -74,8 +75,8 @@ export class LoggedSettings {
   }
 
   /**
-   * The settings in the catalog. After a forced new cluster or a restore, their revision can be behind one that is `known`. It
-   * is raised then, or no node that knows the lost change would take a later one.
+   * Returns the settings in the catalog. After a forced new cluster or a restore, their revision can be behind the `known` one.
+   * The revision is then raised, because a node that knows the lost change would otherwise ignore later changes.
    */
   #confirm(known: StoredSettings, timeoutMs: number): Promise<StoredSettings> {
     const { catalog } = this.#options

@@ -1,7 +1,7 @@
 /**
  * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u32 group | u64 node | u53 run | u53
  * term | u53 number | call? | tail? | since? | uses?`. The number is the sequence of an attempt, the id of a client for
- * `unwatch`, that of an image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
+ * `unwatch`, the id of an image, or the run that a `rollCall` is for. Only `rollCall` goes from the leader to a node.
  *
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
@@ -16,8 +16,8 @@
  * - uses, for `report`: `u8 database | sized key` for each, to the end. The response is `u53 time` of the leader.
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
- * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
- * is a `list of varint sequence`: the blocked attempts whose clients are still connected.
+ * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. The response to a roll
+ * call is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
 import {
   afterFirstStep,
@@ -90,17 +90,17 @@ export interface Message<OneCall = Call, BundledCall = Call> {
   readonly run: number
   readonly term: number
   readonly number: number
-  /** Only of a `lateCall`. */
+  /** How long ago the client sent the request. Only a `lateCall` has it. */
   readonly ageMs?: number
   readonly call?: OneCall
   readonly calls?: readonly NumberedCall<BundledCall>[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
   readonly since?: Since
-  /** See `writeUse`. */
+  /** The keys that a follower has read, as `writeUse` encodes them. Only a `report` has them. */
   readonly uses?: Uint8Array
 }
 
-/** A call with many arguments is decoded in steps. Errors of these: `frame-malformed`. */
+/** A decoded message. A call with many arguments is decoded in steps, which can throw `frame-malformed`. */
 export type ReceivedMessage = Message<ReceivedCall | Steps<ReceivedCall>, ReceivedCall>
 
 /** A read of a key at a follower. */
@@ -127,11 +127,11 @@ export interface Target {
 
 const namedMoments = ['start', 'now'] as const
 const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
-/** The leader needs the name of a client only for its slow log. */
+/** A client's name is cut to this length. The leader needs it only for its slow log. */
 const nameSizeMax = 1_024
-/** To decode so many takes less than a millisecond. */
+/** Decoding this many arguments takes less than a millisecond. */
 const argumentsPerStep = 1_024
-/** For short responses. None is kept longer than its call. */
+/** The memory of short responses. None is kept longer than its call. */
 const slab = new Slab()
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
@@ -180,7 +180,7 @@ export function writeUse(writer: ByteWriter, { database, key }: Use): void {
   writer.sizedLatin1(key)
 }
 
-/** The next ones. Errors: `frame-malformed`. */
+/** Reads the next uses of a report, at most `countMax`. Errors: `frame-malformed`. */
 export function readUses(reader: ByteReader, countMax: number): readonly Use[] {
   const uses: Use[] = []
   while (reader.remaining > 0 && uses.length < countMax)
@@ -239,7 +239,7 @@ export function readMessage(bytes: Uint8Array): ReceivedMessage {
   return { type, group, node, run, term, number, tail }
 }
 
-/** An estimate of a call in a message. Each time that a writer grows, it allocates and copies. */
+/** Returns the estimated size of a call in a message. It sizes the writer, which allocates and copies each time it grows. */
 export function bytesOf({ batches }: Call): number {
   let bytes = 96
   for (const { requests } of batches)
@@ -320,7 +320,10 @@ function readCallHead(reader: ByteReader, batches: readonly Batch[]): ReceivedCa
   }
 }
 
-/** The response with these replies. The forwarding node passes them on as they are, unless they are errors. */
+/**
+ * Returns the response with these replies. Except for errors and structured replies, they are encoded as RESP, which the
+ * forwarding node passes on as it is.
+ */
 export function encodeReplies(replies: readonly Reply[], call: Call): Uint8Array | Steps<Uint8Array> {
   if (call.form === 'structured' || !isShortReply(replies)) return encodeInSteps(replies, call)
   const writer = new ByteWriter(slab.take(sizeOfReply(replies, replyBytesMax) + 16 * replies.length))
@@ -370,7 +373,7 @@ export function readResponse(bytes: Uint8Array): CallResponse {
   return status === 0 ? readList(reader, () => unpackReply(reader)) : (statuses[status - 1] ?? 'elsewhere')
 }
 
-/** The response to the type `calls`. */
+/** Returns the response to a message of the type `calls`. */
 export function writeResponses(responses: readonly Uint8Array[]): Uint8Array {
   const writer = new ByteWriter(responses.reduce((sum, { length }) => sum + length + 4, 4))
   writeList(writer, responses, (response) => writer.sized(response))

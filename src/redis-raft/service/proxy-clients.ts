@@ -8,13 +8,16 @@ export interface ProxyClient {
   readonly watched: WatchedKeys
 }
 
-/** By default, a node accepts fewer connections. The leader does not hear when one closes. */
+/**
+ * The limit for idle proxies. The leader does not hear when a connection closes, so it drops them all at this number. By default,
+ * a node accepts fewer connections.
+ */
 const idleCountMax = 12_000
 
 /** The proxies for the clients of one other process. To make one costs more than a GET or SET, so they outlast their calls. */
 export class ProxyClients {
   readonly #server: Pick<RedisServer, 'loginOf' | 'proxyClient'>
-  /** Both by the id of the client. An idle one has neither a watch nor a call. */
+  /** The proxies with a watch, by client id. `#idle` has those with neither a watch nor a call. */
   readonly #watching = new Map<number, ProxyClient>()
   readonly #idle = new Map<number, ProxyClient>()
 
@@ -36,12 +39,12 @@ export class ProxyClients {
   }
 
   #find(call: ReceivedCall): ProxyClient {
-    // The node itself has all permissions, and no id of its own.
+    // An internal call has all permissions and no client id of its own, so its proxy is never shared.
     if (call.isInternal) return this.#create(call)
     const { clientId, user } = call
     const kept = this.#watching.get(clientId) ?? this.#idle.get(clientId)
     this.#idle.delete(clientId)
-    // It has the permissions of one user and password, so another login ends the watches.
+    // A proxy has the permissions of one login, so another login gets a new proxy and loses the watches.
     if (kept !== undefined && kept.client.login.user === user) return kept
     kept?.watched.clear()
     return this.#create(call)
@@ -60,7 +63,7 @@ export class ProxyClients {
       this.#watching.set(clientId, proxy)
       return
     }
-    // A read that its own node has overtaken can end after a later WATCH of its client.
+    // A forwarded read that its node has answered locally meanwhile can end after a later WATCH of its client.
     if (isWatching(this.#watching.get(clientId))) return
     this.#watching.delete(clientId)
     if (this.#idle.size >= idleCountMax) this.#idle.clear()
@@ -72,7 +75,7 @@ export class ProxyClients {
     this.#watching.delete(clientId)
   }
 
-  /** Ends all watches too. */
+  /** Drops all proxies, and ends their watches. */
   clear(): void {
     for (const { watched } of this.#watching.values()) watched.clear()
     this.#watching.clear()

@@ -5,7 +5,7 @@ import { type LogPosition, type RedisMachine, UnitReader } from '../log/index.ts
 import { waitMsMax } from './call.ts'
 import { readImage } from './read-image.ts'
 
-/** The changes since the `start` are an image. There are none since `now`, which only asks for the position. */
+/** Where changes begin. `start` asks for a whole image. `now` asks for no changes, only for the current position. */
 export type Since = LogPosition | 'start' | 'now'
 
 interface LoggedReplica {
@@ -17,8 +17,8 @@ interface LoggedReplica {
 const stepBytes = 256 * 1024
 
 /**
- * The effects that were committed since a position, with all writes that the replica has applied so far. If the log no longer
- * has them, an empty chunk and an image follow. Returns the position for the next call.
+ * Yields the effects that were committed since a position, with all writes that the replica has applied so far. If the log no
+ * longer has them, an empty chunk and an image follow. Returns the position for the next call.
  * Errors: those of `readImage`, a read barrier and `Group.waitApplied`.
  */
 export async function* readChanges(
@@ -45,7 +45,7 @@ async function currentPosition({ group, machine }: LoggedReplica): Promise<LogPo
   return present<LogPosition>(position, 'the wait has found a position')
 }
 
-/** Returns whether it has reached `last`. */
+/** Yields the effects from `since` up to `last`. Returns false if the log does not have them all, or has a split between them. */
 async function* readEffects(
   { readLog }: LoggedReplica,
   since: LogPosition,

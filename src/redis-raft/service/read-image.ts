@@ -5,7 +5,10 @@ import { waitMsMax } from './call.ts'
 
 const pollMs = 5
 
-/** See `imageOf`. It has all writes that the machine has applied. Errors: its own, and `timeout`. */
+/**
+ * Yields the chunks of `imageOf`, and sleeps while that waits. The image has all writes that the machine has applied. Errors:
+ * those of `imageOf`, and `timeout`.
+ */
 export async function* readImage(
   machine: RedisMachine,
   time: Time,
@@ -20,7 +23,7 @@ export async function* readImage(
       yield chunk
       await time.yieldBulkTurn()
     } else if (waitedMs < waitMsMax) {
-      // A script has a limit of its own.
+      // Waiting for a script does not count towards the timeout, because scripts have a time limit of their own.
       if (!machine.hasOpenChanges) waitedMs += pollMs
       await sleep(time, pollMs)
     } else throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')

@@ -17,11 +17,11 @@ interface ReadReportsOptions {
   readonly time: Time
   /** The leader, if it is another node and within reach. */
   target(): Target | undefined
-  /** Resolves with the result of `receiveReport` at that leader. Errors: those of an RPC. */
+  /** Sends a report, and resolves with the result of `ReceivedReports.receive` at that leader. Errors: those of an RPC. */
   send(target: Target, uses: Uint8Array): Promise<Uint8Array>
 }
 
-/** The time of a leader, and this node's clocks when it asked. */
+/** The time that a leader has reported, and this node's clocks when it sent the request. */
 interface Reading {
   readonly term: number
   readonly leaderMs: number
@@ -29,28 +29,31 @@ interface Reading {
   readonly wallMs: number
 }
 
-/** No use of a longer key is reported. */
+/** The longest key whose reads are reported. */
 export const reportedKeySizeMax: number = 16 * 1024
-/** A use waits so long for others, or until the report has this size. */
+/** A report is sent `gatherMs` after its first use, or as soon as it reaches `reportBytesMax`. */
 const gatherMs = 100
 const reportBytesMax = 64 * 1024
 const inFlightCountMax = 8
 const usesPerStep = 64
 const followsUses: ReadonlySet<string> = new Set(['OBJECT', 'RESTORE', 'RESTORE-ASKING'])
-/** The leader responds after this time, also if it has not counted the uses yet. It keeps so many such reports. */
+/**
+ * The leader responds after `responseMsMax`, even if it has not counted the uses yet. It keeps at most `waitingCountMax` reports
+ * that wait to be counted.
+ */
 const responseMsMax = 250
 const waitingCountMax = 256
-/** Reads renew a reading of this age. After a report without a response, they wait as long. */
+/** A read causes a new report if the last one was sent this long ago, whether or not it got a response. */
 const renewalMs = 1_000
 /** A leader's time can run 0.5 % fast while it catches up, and clocks drift by far less. */
 const leaderRateMax = 1.01
 
 /**
- * Tells the leader which keys this follower has read, because the leader evicts. The response has the leader's time, by which
- * keys expire. A report can be lost, like the leader's own record of uses at a failover.
+ * Tells the leader which keys this follower has read, because the leader chooses keys to evict by their use. The response has the
+ * leader's time, by which keys expire. A report can be lost, like the leader's own record of uses at a failover.
  */
 export class ReadReports {
-  /** How long the last report has taken. The leader treats it like a forwarded read. */
+  /** The round trip of the last report. It estimates that of a forwarded read, because the leader treats both alike. */
   tripMs = 0
   readonly #options: ReadReportsOptions
   #uses: ByteWriter | undefined
@@ -63,7 +66,7 @@ export class ReadReports {
     this.#options = options
   }
 
-  /** Further uses may find no room. */
+  /** Whether so many reports are in flight that further uses are dropped. */
   get isBehind(): boolean {
     return this.#inFlightCount >= inFlightCountMax
   }
@@ -76,7 +79,10 @@ export class ReadReports {
     else this.#sendSoon()
   }
 
-  /** Call it before a call is forwarded. OBJECT then shows the earlier reads, and they do not touch a key of RESTORE. */
+  /**
+   * Call it before a call is forwarded. It sends the gathered uses ahead of OBJECT, which must show the earlier reads, and ahead
+   * of RESTORE, whose key they must not touch.
+   */
   precede({ batches }: Call): void {
     if (this.#uses === undefined) return
     if (batches.some(({ requests }) => requests.some(({ command }) => followsUses.has(command.name))))
@@ -93,7 +99,10 @@ export class ReadReports {
     return hasReading
   }
 
-  /** A time that the leader of this term has not passed, unless its clock was set ahead. Undefined if that is unknown. */
+  /**
+   * Returns an upper bound for the time of this term's leader, which holds unless its clock was set ahead. Returns undefined if
+   * that leader has not reported its time.
+   */
   leaderMsMax(term: number): number | undefined {
     const reading = this.#reading
     if (reading?.term !== term) return undefined
@@ -109,7 +118,7 @@ export class ReadReports {
     this.#uses = undefined
   }
 
-  /** Only full reports queue up behind a leader that is busy. */
+  /** Sends the report after `gatherMs`, once no other is in flight. So only full reports queue up behind a busy leader. */
   #sendSoon(): void {
     this.#timer ??= this.#options.time.startTimer(gatherMs, () => {
       this.#timer = undefined
@@ -135,7 +144,7 @@ export class ReadReports {
       this.tripMs = time.monotonicMs() - sent.monotonicMs
       if (sent.term >= (this.#reading?.term ?? 0)) this.#reading = { ...sent, leaderMs }
     } catch (error) {
-      // Without a report, the leader gets the reads.
+      // A failed report is ignored. Without the leader's time, reads go to the leader.
       if (!isQuorateError(error)) throw error
     } finally {
       this.#inFlightCount--

@@ -13,26 +13,29 @@ export type LogEvent = { readonly index: number } & (
 export interface TailRequest {
   /** The node has the events up to this index. Undefined: it begins now. */
   readonly after: number | undefined
-  /** The process that asks, and its calls without an outcome. */
+  /** The id of the process that asks. `open` has the sequences of its calls without an outcome. */
   readonly run: number
   readonly open: ReadonlySet<number>
-  /** The last one that it has heard of. */
+  /** The latest term that the node has heard of. */
   readonly term: number
 }
 
 export interface TailResponse {
-  /** Events before these are lost. */
+  /** True if events after the requested index are lost. */
   readonly hasGap: boolean
   readonly events: readonly LogEvent[]
-  /** There are no others up to this index. */
+  /** The response covers all events up to this index. */
   readonly index: number
-  /** All entries of earlier terms that will ever be committed are at or before `index`. 0: there are more events. */
+  /**
+   * A term such that all entries of earlier terms that will ever be committed are at or before `index`. 0 if the response was cut
+   * short, and more events follow.
+   */
   readonly term: number
-  /** The data exceeds `maxmemory`, and the leader can evict nothing. */
+  /** True if the data exceeds `maxmemory`, and the leader can evict nothing. */
   readonly isFull?: boolean
 }
 
-/** Several seconds of forwarded writes. A node that falls further behind has a gap. */
+/** This size holds several seconds of forwarded writes. A node that falls further behind has a gap. */
 const keptBytesMax = 16 * 1024 * 1024
 const responseBytesMax = 1024 * 1024
 const eventBytes = 96
@@ -74,7 +77,7 @@ export class RecentEvents {
     this.#first = 0
   }
 
-  /** `applied` is the last entry whose events were all added. */
+  /** Returns the response to a tail request. `applied` is the last entry whose events were all added. */
   read({ after, run, open }: TailRequest, applied: { index: number; term: number }): TailResponse {
     const hasGap = after !== undefined && after < (this.#since ?? applied.index)
     if (after === undefined || hasGap) return { hasGap, events: [], ...applied }
@@ -118,7 +121,7 @@ export function writeTailResponse({ index, term, hasGap, events, isFull }: TailR
   return writer.view()
 }
 
-/** Error `frame-malformed`. */
+/** Errors: `frame-malformed`. */
 export function readTailResponse(bytes: Uint8Array, run: number): TailResponse {
   const reader = new ByteReader(bytes)
   const [index, term, hasGap] = [reader.u53(), reader.u53(), reader.u8() === 1]

@@ -45,7 +45,7 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly catalog: Pick<Catalog, 'get' | 'update'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
-  /** Database 0 is consistent too. */
+  /** Whether database 0 is consistent too. */
   hasDatabaseZero(): boolean
   /** Creates the group if it does not exist. Errors: those of `Catalog.update`. */
   open(): Promise<void>
@@ -54,7 +54,7 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly logger: Logger
   /** A number in [0, 1). */
   readonly random: () => number
-  /** The size of a log entry, without its head. */
+  /** The largest size of a part in the log, without its head. */
   readonly partBytesMax?: number | undefined
   /** Only for a shard of the sharded database. */
   readonly shard?: { readonly counts: KeyCounts; slotEnd(): number } | undefined
@@ -69,9 +69,9 @@ interface Running {
   readonly linearizableReads: LinearizableReads
 }
 
-/** Small enough that its checksum and copies do not hold up the event loop. */
+/** A part of this size is small enough that its checksum and copies do not hold up the event loop. */
 const partBytesDefault = 1024 * 1024
-/** Entries are large, so the size of the log decides when a snapshot replaces it. */
+/** The entry count for a snapshot is low because entries are large: the size of the log decides when a snapshot replaces it. */
 const snapshotCount = 16
 /** A snapshot visits every key, so each of its bytes costs more than one of the log. */
 const snapshotLogShare = 4
@@ -86,7 +86,7 @@ export class RedisGroup implements Routes {
   readonly time: Time
   readonly forwarder: Forwarder
   readonly reports: ReadReports
-  /** They hear the events of the log. `applied` comes only from a replica. */
+  /** The receivers of the log's events. `applied` is called only on a node with a replica. */
   readonly listeners: Set<Partial<LogListener>> = new Set()
   changeCount = 0
   isStalled = false
@@ -107,9 +107,9 @@ export class RedisGroup implements Routes {
     | undefined
   #change: PromiseWithResolvers<undefined> | undefined
   #ticker: Timer | undefined
-  /** This replica was up to date at some time since its start. Before, it could show a cache as empty. */
+  /** True once this replica has been up to date since its start. Before that, a stale read could show a cache as empty. */
   #hasCaughtUp = false
-  /** Undefined until an entry is applied after the start or after a snapshot. */
+  /** The result of `lagBehind` for the last commit unit. Undefined until one is applied after the start or after a snapshot. */
   #lagMs: number | undefined
   #fullDiskTicks = 0
   #imageCount = 0
@@ -153,7 +153,7 @@ export class RedisGroup implements Routes {
     })
   }
 
-  /** Undefined while this node has no replica. */
+  /** This node's replica of the Raft group, or undefined if it has none. */
   get group(): Group<void> | undefined {
     return this.#running?.group
   }
@@ -173,7 +173,7 @@ export class RedisGroup implements Routes {
     return this.#replica
   }
 
-  /** This node applies every change. A replica that is being moved here or away does not count. */
+  /** Whether this node applies every change. A replica that is being moved here or away does not count. */
   get hasReplica(): boolean {
     return this.#events.isLocal
   }
@@ -224,7 +224,10 @@ export class RedisGroup implements Routes {
     return (await this.catchUp(catchUpMsMax)) && this.seemsFull
   }
 
-  /** The data at one committed moment: see `readImage`. Errors: its own, those of a read barrier or an RPC, `no-leader`. */
+  /**
+   * Yields the data at one committed moment: see `readImage`. Errors: those of `readImage`, a read barrier or an RPC,
+   * `no-leader`.
+   */
   async *image(): Image {
     const running = await this.#currentReplica()
     if (running === undefined) return yield* this.#remoteImage({ type: 'image' })
@@ -240,7 +243,7 @@ export class RedisGroup implements Routes {
     return { position: { index, term, sequence }, keyCounts }
   }
 
-  /** Its numbers begin with the position. */
+  /** Yields the changes in the form of an `Image`, whose result is the index, term and sequence, and then the key counts. */
   async *#changes(since: Since): Image {
     const running = await this.#currentReplica()
     if (running === undefined) return yield* this.#remoteImage({ type: 'changes', since })
@@ -287,7 +290,7 @@ export class RedisGroup implements Routes {
     return this.#events.isLocal ? this.#lead(this.#running) : undefined
   }
 
-  /** See `LoggedSettings.learn`. Errors: its own, and `not-leader`. */
+  /** See `LoggedSettings.learn`, also for the errors. It fails with `not-leader` unless this node leads. */
   learnSettings(timeoutMs: number): Promise<void> {
     const leadership = this.leadership()
     if (leadership === undefined) throw noReplicaError()
@@ -318,7 +321,7 @@ export class RedisGroup implements Routes {
     return this.#change.promise
   }
 
-  /** An RPC for this group. */
+  /** Handles an RPC for this group. */
   handle(message: ReceivedMessage): Uint8Array | Promise<Uint8Array> {
     const { type, run, term, number, since } = message
     if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
@@ -390,14 +393,14 @@ export class RedisGroup implements Routes {
     }
   }
 
-  /** The replica was moved away. */
+  /** Frees the data. Call it when the replica was moved away. */
   dropped(): void {
     this.#replicaEnded()
     this.#replica?.dataset.clear()
     this.failure = undefined
   }
 
-  /** The Raft group itself stops with the node. */
+  /** Stops serving. The Raft group itself stops with the node. */
   stop(): void {
     this.#isStopped = true
     this.#stopListening()
@@ -433,7 +436,10 @@ export class RedisGroup implements Routes {
     this.#hasCaughtUp = isCurrent()
   }
 
-  /** A learner of a placed group is far behind, and a replica that has left it hears nothing. */
+  /**
+   * Chooses where the log's events come from. In a placed group only a voter uses its replica: a learner may be far behind, and a
+   * replica that has left the group receives nothing.
+   */
   #chooseEvents({ group, machine }: Running): void {
     const { number, placements, directory, nodes } = this.#options
     const isPlaced = placements.get(number) !== undefined || group.replicas.epoch > 0
@@ -471,7 +477,7 @@ export class RedisGroup implements Routes {
     const message = { group, node: this.self, run: this.#run, term: 0, number: ++this.#imageCount }
     let source = noNode
     return receiveImage(async (isFirst) => {
-      // The directory may name a leader that has died.
+      // The directory may name a leader that has died, so the first request waits until a leader responds.
       for (const endMs = this.time.monotonicMs() + waitMsMax; isFirst; await sleep(this.time, tickMs)) {
         if (this.#isStopped) throw new QuorateError('stopped', 'this node is shutting down')
         source = this.location.leader
@@ -484,7 +490,7 @@ export class RedisGroup implements Routes {
     })
   }
 
-  /** Hears the events of the log, wherever they come from. */
+  /** Returns the listener for the events of the log, whether they come from the replica or from the tail. */
   #listener(): Omit<LogListener, 'applied'> {
     const { listeners } = this
     return {
@@ -544,7 +550,10 @@ export class RedisGroup implements Routes {
     return leadership
   }
 
-  /** No other node can have written the time of the log. One voter is not enough: the group may have moved here, or shrunk. */
+  /**
+   * Whether no other node can have written the times in the log. A single voter does not prove that: the group may have moved
+   * here, or shrunk.
+   */
   #hasOneClock(group: Group<void>): boolean {
     const { ids, removed } = this.#options.nodes.listMembers()
     return group.isOnlyVoter && ids.length === 1 && removed.length === 0
@@ -568,7 +577,10 @@ export class RedisGroup implements Routes {
     }
   }
 
-  /** An only voter cannot hand over when its disk is full. It drops its uncommitted effects, so that reads need not wait. */
+  /**
+   * Updates `isStalled`. A group's only voter cannot hand over when its disk is full. It drops its uncommitted effects instead,
+   * so that reads need not wait for them.
+   */
   #watchDisk({ group, machine }: Running): void {
     if (!this.isStalled && !(group.isOnlyVoter && (machine.speculation?.unitCount ?? 0) > 0)) {
       this.#fullDiskTicks = 0
@@ -577,7 +589,7 @@ export class RedisGroup implements Routes {
     const { problems, lastIndex, queues } = group.status()
     const isFull = problems.includes(groupProblems.diskFull)
     this.#fullDiskTicks = isFull ? this.#fullDiskTicks + 1 : 0
-    // The next leadership of this term must see the fate of all that the last one has proposed.
+    // The stall lasts until all proposals are applied, because the next `Leadership` of this term must see their effects.
     if (this.isStalled)
       this.isStalled = isFull || machine.appliedIndex < lastIndex || queues.waiting?.size !== 0
     else if (this.#fullDiskTicks >= stallTicks) {
@@ -622,7 +634,7 @@ function noReplicaError(): QuorateError {
   return new QuorateError('not-leader', 'this node does not lead that Redis data')
 }
 
-/** Undefined if a later attempt may succeed. */
+/** Returns the error reply for a failure to create a group, or undefined if a later attempt may succeed. */
 export function refusalOf(error: unknown): Reply | undefined {
   if (!isQuorateError(error)) throw error
   if (error.code === 'disk-full') return { error: `MISCONF ${error.message}` }

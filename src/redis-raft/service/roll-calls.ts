@@ -1,5 +1,6 @@
 // A blocked client lives at two nodes: its connection at one, its place in the line at the leader. The leader cannot see the
-// connection close. So before it runs a call that may wake such a client, it asks the other nodes whose clients are still there.
+// connection close. So before it runs a call that may wake such a client, it makes a _roll call_: it asks the other nodes which
+// of their blocked clients are still connected.
 // The call and the pops that it causes then run in one task, as on one Redis.
 import type { Time } from '../../base/io/index.ts'
 import { readPendingInput } from '../../base/outages/index.ts'
@@ -8,9 +9,9 @@ import type { Presence } from '../../redis/server/index.ts'
 
 export interface RollCallsOptions {
   readonly time: Time
-  /** Asks the process of a node. Without a response in a few seconds, the roll is empty. */
+  /** Asks the process `run` of a node for its roll. Without a response in a few seconds, the roll is empty. */
   ask(node: NodeId, run: number): Promise<Roll>
-  /** Serves the keys at which a client was not `here`. It must take its turn at once. */
+  /** Serves the keys whose first client was not known to be connected. It must queue its task at once. */
   servePostponed(rollCall: RollCall): void
   /** Runs `work` after the tasks that wait. It returns a promise if there are any. */
   betweenCommands(work: () => void): unknown
@@ -19,7 +20,7 @@ export interface RollCallsOptions {
 /** The sequences of the attempts whose clients still wait. */
 export type Roll = Pick<ReadonlySet<number>, 'has'>
 
-/** A forwarded attempt that is blocked, and would take something. */
+/** A forwarded attempt that is blocked, and would take an element. */
 export interface Waiter {
   readonly node: NodeId
   readonly run: number
@@ -30,7 +31,7 @@ export interface Waiter {
 
 /** A roll call that has ended. It holds only for the calls that had arrived when it began. */
 export interface RollCall {
-  /** The runs that have not responded in time. */
+  /** The processes (runs) that have not responded in time. */
   readonly absent: ReadonlySet<number>
 }
 
@@ -40,33 +41,33 @@ interface Origin {
   readonly waiters: Set<Waiter>
 }
 
-/** How long a node that stalls can hold up the clients of others. It does so once. */
+/** A roll call waits at least this long for a node. A node that stalls holds up the clients of other nodes only once. */
 const patienceMsMin = 300
 
 /** The roll calls of one term. One is under way at a time, and the calls that arrive meanwhile share the next. */
 export class RollCalls {
-  /** Clients wait for a roll call to take elements that are there. Nobody may take these, or add to them, before it. */
+  /** True while elements wait for a roll call before their clients may take them. Until it ends, nobody may take or add any. */
   isOwed = false
   readonly #options: RollCallsOptions
-  /** By run. */
+  /** The processes with waiters, by their random id (run). */
   readonly #origins = new Map<number, Origin>()
-  /** The runs that have been asked, and have not responded yet. */
+  /** The processes (runs) that have been asked, and have not responded yet. */
   readonly #asked = new Set<number>()
   #held: ((rollCall: RollCall) => void)[] = []
   #isCalling = false
   #isWanted = false
   /** Set if `#owe` was called since the last roll call began. */
   #isNextOwed = false
-  /** By run: the time of its last response, if that was longer than usual. */
+  /** For each process (run), how long its last response took, if that was longer than usual. */
   readonly #slowMs = new Map<number, number>()
-  /** That of the running task. */
+  /** The roll call after which the running task was released, if any. */
   #current: RollCall | undefined
 
   constructor(options: RollCallsOptions) {
     this.#options = options
   }
 
-  /** Returns the function that takes the waiter off the roll. */
+  /** Adds a waiter to the roll calls. Returns the function that removes it. */
   enrol(waiter: Waiter): () => void {
     const { node, run } = waiter
     const origin = this.#origins.get(run) ?? { node, waiters: new Set() }
@@ -77,9 +78,9 @@ export class RollCalls {
     }
   }
 
-  /** Calls back after a roll call that begins now or later, in the order of these requests. `owed`: see `isOwed`. */
+  /** Calls `release` after a roll call that begins now or later, in the order of these calls. `owed` also sets `isOwed`. */
   hold(release: (rollCall: RollCall) => void, kind?: 'owed'): void {
-    // First, because a roll call may begin at once, and the one that is owed must be the one that releases.
+    // The callback is queued first, because a roll call may begin at once, and the owed roll call must be the one that calls it.
     this.#held.push(release)
     if (kind === 'owed') this.#owe()
     else this.#want()
@@ -96,7 +97,7 @@ export class RollCalls {
     }
   }
 
-  /** For a waiter of that run which could be served now. `unknown` causes a roll call. */
+  /** Returns whether a waiter of the process `run`, which could be served now, is connected. `unknown` causes a roll call. */
   presenceOf(run: number): Presence {
     if (this.#current !== undefined) return this.#current.absent.has(run) ? 'away' : 'here'
     this.#owe()
@@ -122,8 +123,8 @@ export class RollCalls {
       this.#isNextOwed = false
       const [held, wasOwed] = [this.#held.splice(0), this.isOwed]
       const rollCall = await this.#call()
-      // Elements have arrived since it began, and the held calls could hand them to a client that had gone by then. This cannot
-      // repeat: from now on, all calls that could add more are held.
+      // Elements have arrived since the roll call began, and the held calls could hand them to a client that had gone by then.
+      // This cannot repeat: from now on, all calls that could add more are held.
       if (this.isOwed && !wasOwed) {
         assert(this.#isWanted, 'a roll call that is owed follows')
         this.#held = held.concat(this.#held)
@@ -159,7 +160,7 @@ export class RollCalls {
       await Promise.race([Promise.all(responses), timeout])
       timer.cancel()
     }
-    // This is the roll call for the clients of this node. And if this node has stalled, the responses are there by now.
+    // Reading pending input is the roll call for this node's own clients. After a stall, it also brings the responses.
     await readPendingInput(time)
     isOver = true
     return { absent }
@@ -172,7 +173,7 @@ export class RollCalls {
     const present = await ask(node, run)
     this.#asked.delete(run)
     const tookMs = time.monotonicMs() - startMs
-    // After a timeout, the node has no waiters, and its next ones may find it well.
+    // A timeout is not recorded as slowness: it ends all waiters of the node, which may be well again when it has new ones.
     if (2 * tookMs > patienceMsMin && before.some(({ sequence }) => present.has(sequence)))
       this.#slowMs.set(run, tookMs)
     else this.#slowMs.delete(run)

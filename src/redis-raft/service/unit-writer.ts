@@ -17,7 +17,7 @@ export interface UnitWriterOptions {
   betweenCommands(work: () => void): unknown
 }
 
-/** `lost`: it is in no log. `unknown`: it may be committed, now or later. */
+/** What became of a commit unit. `lost`: it is in no log. `unknown`: it may be committed, now or later. */
 export type Fate = 'committed' | 'lost' | 'unknown'
 
 interface Waiter {
@@ -33,7 +33,10 @@ export class CommitUnit {
   #fate: Fate | undefined
   #waiting: Waiter[] = []
 
-  /** Calls back once, in a microtask: with the fate, or with `unknown` when `expire` has passed `sinceMs`. */
+  /**
+   * Calls `settled` once, in a microtask: with the unit's fate, or with `unknown` if `expire` is called with a time after
+   * `sinceMs`.
+   */
   wait(sinceMs: number, settled: (fate: Fate) => void): void {
     if (this.#fate === undefined) this.#waiting.push({ sinceMs, settled })
     else tell([{ sinceMs, settled }], this.#fate)
@@ -54,7 +57,7 @@ export class CommitUnit {
     tell(late, 'unknown')
   }
 
-  /** The bytes of each record last until the next one is read. */
+  /** Yields the unit's records. The bytes of each are valid only until the next one is read. */
   *records(): Iterable<LogRecord> {
     for (const item of this.items) {
       if ('undo' in item) for (const effects of item.chunks('shared')) yield { effects }
@@ -71,10 +74,10 @@ export class CommitUnit {
   }
 }
 
-/** Group commit: a unit waits so long for more calls, or until it has so many calls or changes. */
+/** Group commit: a unit waits up to `gatherMsMax` for more calls, or until it has `gatheredCountMax` calls or changes. */
 const gatherMsMax = 1
 const gatheredCountMax = 128
-/** New calls wait while so many bytes do. */
+/** New calls wait while the open unit is larger than this. */
 const openBytesMax = 16 * 1024 * 1024
 const retryMs = 200
 const recordBytes = 32
@@ -86,11 +89,14 @@ export class UnitWriter {
   readonly #sentEntries = new SentEntries((index) => this.#options.group.holdsEntry(index))
   #open = new CommitUnit()
   #inFlight: CommitUnit | undefined
-  /** Of the data after the last unit that is committed, and after the last that is sealed. */
+  /** The checksums of the data after the last committed unit, and after the last sealed unit. */
   #committedChecksum: number
   #sealedChecksum: number
   #sealedChangeCount: number
-  /** When the last part was applied, or the next one could not be sealed. No call gives up until `waitMsMax` after it. */
+  /**
+   * When the last part was applied, or a paused command last kept a unit from being sealed. No call gives up until `waitMsMax`
+   * after this time.
+   */
   #advancedMs = Number.NEGATIVE_INFINITY
   #isBehindCommand = false
   #isWriting = false
@@ -105,7 +111,7 @@ export class UnitWriter {
     assert(options.dataset.pendingBytes === 0, 'a term begins without uncommitted effects')
   }
 
-  /** Rises with each effect and notice, until the end of the task. */
+  /** The estimated size of the open unit. Within a task it only rises, with each effect and notice. */
   get openBytes(): number {
     return this.#open.bytes + this.#options.dataset.pendingBytes
   }
@@ -127,21 +133,21 @@ export class UnitWriter {
     return this.#options.dataset.isDirty || this.#open.items.length > 0 || this.#open.waitingCount > 0
   }
 
-  /** The open unit if there are changes for it, and then it will be written. */
+  /** Makes sure that the open unit will be written, and returns it. Returns undefined if there are no changes to write. */
   flush(): CommitUnit | undefined {
     if (!this.#hasChanges) return undefined
     if (!this.#isWriting) void this.#write()
     return this.#open
   }
 
-  /** A notice keeps its place among the effects. */
+  /** Adds a record to the open unit. A notice keeps its place among the effects. */
   add(record: LogRecord): void {
     if ('notice' in record) this.#cut()
     this.#open.items.push(record)
     this.#open.bytes += recordBytes + bytesOf(record)
   }
 
-  /** The unit in flight is applied. */
+  /** Call it when the unit in flight is applied. */
   committed(): void {
     const unit = present(this.#inFlight, 'a commit of this term is that of the unit in flight')
     this.#inFlight = undefined
@@ -157,7 +163,7 @@ export class UnitWriter {
     this.#open.expire(nowMs - waitMsMax)
   }
 
-  /** Nothing more is proposed. The unit in flight may still be committed. */
+  /** Stops proposing. The unit in flight may still be committed. */
   end(): void {
     this.#isEnded = true
     this.#open.settle('lost')
@@ -197,7 +203,10 @@ export class UnitWriter {
     this.#isWriting = false
   }
 
-  /** A durable write costs as much CPU time as dozens of requests, and clients send the next one when they have a reply. */
+  /**
+   * Waits briefly while more calls join the open unit. A durable write costs as much CPU time as dozens of requests, and clients
+   * send their next request as soon as they have a reply.
+   */
   async #gather(): Promise<void> {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + gatherMsMax
@@ -208,7 +217,7 @@ export class UnitWriter {
     }
   }
 
-  /** The unit is worth a write. The disk can then work while the next calls run. */
+  /** Whether the open unit is large enough to write. The disk can then work while the next calls run. */
   get #isGathered(): boolean {
     const changeCount = this.#options.dataset.changeCount - this.#sealedChangeCount
     return Math.max(this.#open.waitingCount, changeCount) >= gatheredCountMax
@@ -233,7 +242,10 @@ export class UnitWriter {
     })
   }
 
-  /** Resolves when the part is applied, or with false at the end of the term. It may be in the log twice, and counts once. */
+  /**
+   * Resolves with true when the part is applied, or with false at the end of the term. A retry may put the part into the log
+   * twice, but it takes effect once.
+   */
   async #propose(part: Uint8Array): Promise<boolean> {
     const { group, machine, time } = this.#options
     const sequence = machine.sequence + 1
@@ -256,7 +268,7 @@ export class UnitWriter {
   }
 }
 
-/** A fate comes while an entry is applied or undone, when no request may run. */
+/** Calls the waiters in a microtask, because a fate is decided while an entry is applied or undone, when no request may run. */
 function tell(waiters: readonly Waiter[], fate: Fate): void {
   if (waiters.length === 0) return
   void Promise.resolve().then(() => {

@@ -1,4 +1,4 @@
-// Which calls wait for a roll call. A call that wakes a client without one is still right: that client is served after the next.
+// Decides which calls wait for a roll call. Missing one is safe: the client that it wakes is served after the next roll call.
 import { mayGrow } from '../../redis/commands/index.ts'
 import type { Engine, Request } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'

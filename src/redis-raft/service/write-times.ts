@@ -2,14 +2,15 @@ import { stallMsMin } from '../../base/outages/index.ts'
 import { slotOf } from '../../redis/crdt/index.ts'
 import type { Call } from './call.ts'
 
-/** So many keys are tracked after each break in the writes. Steady traffic then costs no hashing. */
+/** This many keys are tracked after each pause in the writes. Steady traffic then costs no hashing. */
 const trackedCountMax = 4_096
 
 /**
- * When the writes of one term have run. A delayed write whose client has closed can undo only those that have run since it was
- * sent, and only if they share a key with it.
+ * Records when the writes of one term have run. A delayed write whose client has closed can undo only the writes that have run
+ * since it was sent, and only if they share a key with it.
  *
- * The times may be too late, but are never too early: keys share their slot, and a write that is not tracked counts for all keys.
+ * The times may be too late, but are never too early: the keys of a slot share one time, and a write that is not tracked counts
+ * for all keys.
  */
 export class WriteTimes {
   readonly #bySlot = new Map<number, number>()
@@ -23,9 +24,9 @@ export class WriteTimes {
     this.#untrackedMs = beganMs
   }
 
-  /** A call that may write runs now. */
+  /** Records that a call which may write runs at `nowMs`. */
   note(call: Pick<Call, 'batches'>, nowMs: number): void {
-    // A stall or a long script is such a break, and the delayed writes follow it.
+    // Tracking starts again after a pause, such as a stall or a long script, because delayed writes arrive after one.
     if (nowMs - this.#lastMs >= stallMsMin) this.#trackedCount = 0
     this.#lastMs = nowMs
     const keys = this.#trackedCount < trackedCountMax ? keysOf(call) : undefined
@@ -43,7 +44,7 @@ export class WriteTimes {
   }
 }
 
-/** Undefined if the call can use any key, as a script or FLUSHALL can. */
+/** Returns the keys of the call's writes, or undefined if it can use any key, as a script or FLUSHALL can. */
 function keysOf({ batches }: Pick<Call, 'batches'>): readonly string[] | undefined {
   const all: string[] = []
   for (const { requests } of batches)
