@@ -12,11 +12,11 @@ export interface FirstShardsOptions {
   readonly controller: Pick<PlacementControl, 'newGroups'>
 }
 
-/** With fewer, the planner would split them as soon as they have keys. */
+/** The first shards for each node. With fewer, the planner would split them as soon as they have keys. */
 const shardsPerNode = 2
 const firstCountMax = 64
 
-/** Does nothing if the shards exist. Errors: `placement-refused`, and those of `activatePlacement`. */
+/** Creates the first shards in the catalog, unless they exist. Errors: `placement-refused`, and those of `activatePlacement`. */
 export async function createShards(options: FirstShardsOptions, timeoutMs: number): Promise<void> {
   const { catalog } = options
   await activatePlacement(catalog, timeoutMs)

@@ -6,7 +6,7 @@ import type { Dataset } from '../../redis/dataset/index.ts'
 import type { RedisGroup } from '../service/index.ts'
 
 interface LocalShards {
-  /** Those with a replica on this node. */
+  /** The shards with a replica on this node. */
   readonly held: ReadonlySet<RedisGroup>
   groupOfKey(key: string): RedisGroup | undefined
   /** A number in [0, 1). */
@@ -15,14 +15,14 @@ interface LocalShards {
 
 /**
  * The shards on this node, as eviction and INFO see them. All replicas count as used memory, so a failover changes nothing about
- * the limit. Keys are counted and evicted in those that this node leads.
+ * the limit. Keys are counted and evicted only in the shards that this node leads.
  */
 export class MeasuredShards implements MeasuredData {
   readonly counts: KeyCounts = { hits: 0, misses: 0, expired: 0 }
   readonly sharesStrings = true
-  /** Each shard reports its own removals, to its own log. */
+  /** Unused, because each shard reports its own removals, to its own log. */
   removed: MeasuredData['removed'] = () => undefined
-  /** For the replicas that start later. */
+  /** The last argument of `countUses`, for the replicas that start later. */
   lfu: Lfu | undefined
   readonly #shards: LocalShards
 

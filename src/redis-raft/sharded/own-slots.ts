@@ -5,15 +5,15 @@ import type { SlotRange } from '../../redis/slots/index.ts'
 import { hashOfString, slotCount } from '../../redis/structures/index.ts'
 
 export interface OwnSlots {
-  /** Ascending. */
+  /** Returns the slots of which this node is the primary, in ascending order. */
   ownRanges(): readonly SlotRange[]
-  /** By the number in their cursors: the ranges with which recent scans have begun. */
+  /** The ranges with which recent scans have begun, by the number that their cursors contain. */
   readonly scanned: Map<number, readonly SlotRange[]>
   /** A number in [0, 1). */
   random(): number
 }
 
-/** The reply of a shard, and the end of the slots that it had then. */
+/** The reply of a shard, and the end of the shard's slots when it replied. */
 export interface Answer {
   readonly reply: Reply
   readonly end: number
@@ -23,7 +23,7 @@ export interface Answer {
 type Ask = (slot: number, request: Request) => Promise<Answer>
 
 const scannedCountMax = 256
-/** With two slot numbers, a cursor is a safe integer. */
+/** The count of possible scan numbers. A cursor packs one with two numbers below `slotCount`, and must be a safe integer. */
 const scanNumberCount = 2 ** 24
 const changesFunctions = /^function\|(load|delete|flush|restore)$/
 
@@ -60,7 +60,7 @@ function merged(name: string, replies: readonly Reply[], own: OwnSlots): Reply {
       const keys = replies.filter((key) => key !== null)
       return keys[Math.floor(own.random() * keys.length)] ?? null
     }
-    // Clients load what is missing, and any shard may lack it.
+    // A script or library counts as missing if any shard lacks it, so that clients load it again.
     case 'script|exists':
       return lists[0]?.map((_, at) => Number(lists.every((list) => list[at] === 1))) ?? []
     case 'function|list':
@@ -71,8 +71,8 @@ function merged(name: string, replies: readonly Reply[], own: OwnSlots): Reply {
 }
 
 /**
- * A cursor names the ranges with which its scan began, the first slot of a shard, and the cursor within that. So a scan finds
- * each key of these ranges, also if their shards split or move meanwhile.
+ * Runs one step of SCAN. A cursor names the ranges with which its scan began, the first slot of the current shard, and the cursor
+ * within that shard. So a scan finds each key of these ranges, also if their shards split or move meanwhile.
  */
 async function scan({ args: [, cursor = '', ...options] }: Request, own: OwnSlots, ask: Ask): Promise<Reply> {
   const position = /^\d{1,16}$/.test(cursor) ? Number(cursor) : Number.NaN
@@ -89,7 +89,7 @@ async function scan({ args: [, cursor = '', ...options] }: Request, own: OwnSlot
   return [next === undefined ? '0' : `${(number * slotCount + next) * slotCount + inner}`, keys]
 }
 
-/** Returns the number of the present ranges. They have it again after a restart. */
+/** Adds this node's current ranges to `scanned`, and returns their number. It is a hash, so a restart does not change it. */
 function remember(own: OwnSlots): number {
   const { scanned } = own
   const ranges = own.ownRanges()

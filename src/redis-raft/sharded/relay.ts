@@ -8,7 +8,7 @@ import {
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Message } from '../../redis/server/index.ts'
 
-/** Messages for a node are dropped while so many bytes wait for it. */
+/** Messages for a node are dropped while more than this many bytes wait for it. */
 const waitingBytesMax = 8 * 1024 * 1024
 const timeoutMs = 2_000
 
@@ -19,7 +19,7 @@ const timeoutMs = 2_000
  */
 export class Relay {
   readonly #rpc: Pick<NodeRpc, 'call'>
-  /** The next request to each node that has one in flight. */
+  /** For each node with a request in flight, the messages for its next request. */
   readonly #waiting = new Map<NodeId, ByteWriter>()
 
   constructor(rpc: Pick<NodeRpc, 'call' | 'handle'>, deliver: (message: Message) => void) {

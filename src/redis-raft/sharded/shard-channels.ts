@@ -23,15 +23,15 @@ const checkMs = 250
 const keyspaceEvent = /^__key(space|event)@0__:/
 
 /**
- * Pushes for the clients of the sharded database. As in Redis Cluster, a message arrives at most once: on all nodes, on those of
- * its shard if it is for a shard channel, and on the primary if it is a keyspace notification.
+ * Delivers pushes to the clients of the sharded database. As in Redis Cluster, a message arrives at most once. An ordinary
+ * message goes to all nodes, one for a shard channel to the nodes of its shard, and a keyspace notification only to the primary.
  */
 export class ShardChannels {
   readonly #options: ShardChannelsOptions
   readonly #relay: Relay
   /** The shards whose changes reached this node at the last check. */
   #followed: readonly RedisGroup[] = []
-  /** The first slots of those whose subscribers it redirected. */
+  /** The first slots of the shards that were served elsewhere at the last check, whose subscribers it has ended. */
   #elsewhere: ReadonlySet<number> = new Set()
   #timer: Timer | undefined
   #isStopped = false
@@ -39,7 +39,7 @@ export class ShardChannels {
   constructor(options: ShardChannelsOptions) {
     this.#options = options
     this.#relay = new Relay(options.rpc, (message) => this.#deliver(message))
-    // A subscription during an election may be for a shard that was elsewhere at the last check already.
+    // During an election, a client can subscribe to a shard that is already in `#elsewhere`. The next check must end that too.
     options.server.channels.changed = (kind, name) => {
       if (kind === 'shardChannels' && !options.map.hasReplicaOf(slotOf(name))) this.#elsewhere = new Set()
     }
@@ -68,7 +68,7 @@ export class ShardChannels {
     })
   }
 
-  /** Call it when there are shards, and this node has clients for them. */
+  /** Starts the periodic check. Call it when the shards exist, and this node serves clients of them. */
   start(): void {
     if (this.#isStopped) return
     this.#timer ??= this.#options.time.startTimer(checkMs, () => {
@@ -83,7 +83,10 @@ export class ShardChannels {
     this.#timer?.cancel()
   }
 
-  /** Any node may have the subscribers of a leader without an address. */
+  /**
+   * Delivers a message here and on the other nodes that it concerns. If this node has no advertised address, any node may hold
+   * the subscribers of its shards, so all nodes get the message.
+   */
   #publish(group: number, message: Message): void {
     const { self, endpoints, directory } = this.#options
     this.#deliver(message)

@@ -17,7 +17,7 @@ interface ShardImagesOptions {
   readonly catalog: Catalog
   readonly placements: PlacementTable
   readonly time: Time
-  /** These shards are left out. */
+  /** The groups of the shards to leave out. */
   readonly offline: readonly number[]
   groupOf(number: number): RedisGroup
 }
@@ -27,8 +27,9 @@ const attemptCountMax = 3
 const [splitWaitMsMax, pollMs] = [30_000, 100]
 
 /**
- * An image of each shard, one after the other. An image lacks the slots of a split before its end, so the catalog must confirm
- * that there was none. Otherwise it is taken again: an image begins by clearing all that came before.
+ * Yields an image of each shard, one after the other, and returns the shards. If a shard splits before its image ends, the image
+ * lacks the child's slots, so the catalog must confirm that there was no split. Otherwise the image is taken again, which is safe
+ * because an image begins by clearing all that came before.
  * Errors: `cluster-unhealthy`, and those of `RedisGroup.image` and of a read barrier.
  */
 export async function* shardImages(

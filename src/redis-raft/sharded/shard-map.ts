@@ -17,7 +17,7 @@ interface ShardMapOptions {
   readonly directory: Pick<GroupDirectory, 'locate'>
   readonly endpoints: Endpoints
   readonly time: Time
-  /** By number. */
+  /** The groups that this node has used, by group number. */
   readonly groups: ReadonlyMap<number, RedisGroup>
 }
 
@@ -27,17 +27,17 @@ const pollMs = 20
 
 /** Where the slots are, as far as this node knows. */
 export class ShardMap {
-  /** Undefined before the first use. */
+  /** The slot table. Undefined until a client has used the sharded database. */
   table: SlotTable | undefined
   readonly #options: ShardMapOptions
-  /** By group: when `learnPrimaries` first found it without a leader in this term. */
+  /** For each group without a leader: its term, and when `learnPrimaries` first found it so in that term. */
   readonly #elections = new Map<number, { readonly term: number; readonly sinceMs: number }>()
 
   constructor(options: ShardMapOptions) {
     this.#options = options
   }
 
-  /** The first shards must be among the first starts that it learns. */
+  /** Adds shards to the table. The first call must include the shards with which the database was created. */
   learn(starts: readonly ShardStart[]): void {
     const { table } = this
     if (starts.some(({ first, group }) => table?.at(first).group !== group))
@@ -57,12 +57,12 @@ export class ShardMap {
     return this.groupAt(slot)?.hasReplica === true
   }
 
-  /** Undefined before the first use, and until this node has had to do with that shard. */
+  /** Returns the group of a slot. Undefined before the first use of the database, and until this node has used that shard. */
   groupAt(slot: number): RedisGroup | undefined {
     return this.table && this.#options.groups.get(this.table.at(slot).group)
   }
 
-  /** Undefined if none is known, or this node cannot reach it. */
+  /** Returns the leader of a group, or undefined if none is known or this node cannot reach it. */
   leaderOf(group: number): NodeId | undefined {
     const { directory, node } = this.#options
     const { leader } = directory.locate(group)
@@ -71,13 +71,14 @@ export class ShardMap {
 
   /**
    * Resolves when this node has what it needs to name the same primaries as the others: the leaders and their addresses. It would
-   * otherwise stand in for a leader that serves its shard itself, and a loop over the primaries would see that shard twice.
+   * otherwise name itself as the primary of a shard that the leader serves too, and a loop over the primaries would see that
+   * shard twice.
    */
   async learnPrimaries(waitMsMax: number = electionMsMax): Promise<void> {
     const { endpoints, time } = this.#options
     const groups = (): number[] => this.table?.shards.map(({ group }) => group) ?? []
     const endMs = time.monotonicMs() + waitMsMax
-    // Each is looked at, so that the elections of all are timed from now.
+    // `filter` visits every group, unlike `some`, so that the timeouts of all elections start now.
     while (groups().filter((group) => this.#isElecting(group)).length > 0 && time.monotonicMs() < endMs)
       await sleep(time, pollMs)
     const needsStandIn = (group: number): boolean => !endpoints.all.has(this.leaderOf(group) ?? noNode)
@@ -107,7 +108,7 @@ export class ShardMap {
     return topologyOf(self, [...endpoints.all.values()], shards)
   }
 
-  /** Those of which this node is the primary. */
+  /** Returns the slots of which this node is the primary. */
   ownRanges(): readonly SlotRange[] {
     return this.topology().primaries.find(({ node }) => node.id === this.#options.self)?.ranges ?? []
   }

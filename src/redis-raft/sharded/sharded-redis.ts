@@ -40,14 +40,16 @@ interface ShardedRedisOptions
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
   readonly controller: FirstShardsOptions['controller']
-  /** By number, the groups that get RPCs. */
+  /** The groups that receive RPCs on this node, by group number. */
   readonly groups: Map<number, RedisGroup>
 }
 
 const retryMs = 50
 /** Some clients give up on CLUSTER SLOTS after a second. */
 const topologyWaitMsMax = 500
-/** All members of a new cluster have published their versions by then. */
+/**
+ * A refusal to create the shards is retried for this long. All members of a new cluster have published their versions by then.
+ */
 const versionWaitMs = 3_000
 
 /** The sharded database on one node, with a `RedisServer` of its own. Until a client uses it, there is no group and no timer. */
@@ -108,7 +110,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     if (this.table !== undefined) await this.#options.replicas.update()
   }
 
-  /** Clients can reach this node at the address. */
+  /** Advertises the address at which clients can reach this node. */
   serve(address: Address): void {
     this.#isServed = true
     this.#endpoints.advertise(address)
@@ -154,7 +156,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     throw new QuorateError('unimplemented', 'SYNC is not allowed in cluster mode: use "quorate backup save"')
   }
 
-  /** All shards, when none is splitting that is not ignored: see `settledShards`. */
+  /** Returns all shards, at a moment when only ignored ones may be splitting: see `settledShards`. */
   async settled(
     isIgnored: (group: number) => boolean,
   ): Promise<readonly { readonly first: number; readonly group: RedisGroup }[]> {
@@ -193,7 +195,9 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     return this.map.topology()
   }
 
-  /** A split is known from the catalog, from the directory or from a local replica, whichever is first. */
+  /**
+   * Updates the slot table. A split is known from the catalog, from the directory or from a local replica, whichever is first.
+   */
   #learn(): void {
     const { catalog, splits } = this.#options
     const stored = storedShards(catalog)

@@ -20,15 +20,17 @@ import type { SlotTable } from '../../redis/slots/index.ts'
 import { slotCount } from '../../redis/structures/index.ts'
 import { type Answer, type OwnSlots, runOnOwnSlots } from './own-slots.ts'
 
-/** The ways to the shards. */
+/** What a `ShardedStore` needs to reach the shards. */
 export interface ShardRoutes extends OwnSlots {
-  /** Undefined before the first use. */
+  /** The slot table. Undefined until a client has used the sharded database. */
   readonly table: SlotTable | undefined
-  /** Resolves when there is a table, or with an error. */
+  /** Resolves with undefined when there is a table, or with an error reply. */
   open(): Promise<Reply | undefined>
   /** Resolves when `ownRanges` agrees with those of the other nodes. */
   learnPrimaries(): Promise<void>
-  /** Its result is empty if the shard has split since the call, and nothing has run. */
+  /**
+   * Returns the client's store for one shard. That store gives no replies if the shard has split meanwhile, and nothing has run.
+   */
   storeOn(group: number, client: Client): ConsistentStore
 }
 
@@ -39,12 +41,12 @@ export class ShardedStore implements ConsistentStore {
   readonly #routes: ShardRoutes
   readonly #client: Client
   readonly #stores = new Map<number, ConsistentStore>()
-  /** Of batches that have run, while an earlier one of their pipeline waits for another shard. */
+  /** The replies of batches that have run while an earlier batch of their pipeline still waits for another shard. */
   readonly #early = new Map<Batch, Reply>()
   #watch: { readonly slot: number; readonly group: number; isBroken: boolean } | undefined
-  /** A WATCH has reached no shard. Many clients send the transaction without checking that reply. */
+  /** True if a WATCH has reached no shard. The transaction is then aborted, because many clients do not check that reply. */
   #hasWatchFailed = false
-  /** That of the last request with a key. WAIT is about its shard. */
+  /** The slot of the last request with a key. WAIT refers to its shard. */
   #lastSlot: number | undefined
 
   constructor(routes: ShardRoutes, client: Client) {
@@ -53,7 +55,7 @@ export class ShardedStore implements ConsistentStore {
   }
 
   execute(batches: readonly Batch[], done: Done, form?: ReplyForm): void {
-    // The replies of several shards are put back into the order of their requests.
+    // Replies cannot be joined, because those of several shards must be put back into the order of their requests.
     done(this.#route(batches, form === 'joined' ? undefined : form))
   }
 
@@ -90,8 +92,8 @@ export class ShardedStore implements ConsistentStore {
   }
 
   /**
-   * The shards of a pipeline work at the same time: one after the other, each run of batches would wait for its own commit. A
-   * shard with early replies gets no further batches, which bounds their memory.
+   * Sends the batches to all their shards at once. In sequence, each run of batches would wait for its own commit. A shard with
+   * early replies gets no further batches, which bounds the memory of those replies.
    */
   #executeKeyed(batches: readonly Batch[], form: Form): Replies {
     const byGroup = new Map<number, Batch[]>()
@@ -149,7 +151,7 @@ export class ShardedStore implements ConsistentStore {
     }
   }
 
-  /** A transaction can be atomic only with watches in its own slot. */
+  /** Runs a WATCH. All watches must be in one slot, because a transaction can be atomic only with watches in its own slot. */
   async #addWatch(batch: Batch, slot: number): Promise<readonly Reply[]> {
     const earlier = this.#watch
     const group = this.#groupOf(slot)
@@ -168,7 +170,7 @@ export class ShardedStore implements ConsistentStore {
     return [ok]
   }
 
-  /** A split ends all watches of the shard. */
+  /** Runs a transaction that follows a WATCH. It is aborted if the shard has split since, which ends all its watches. */
   async #commit(batch: Batch, slot: number | 'none', form: Form): Promise<readonly Reply[]> {
     const watch = this.#watch
     if (slot !== 'none' && slot !== watch?.slot) return [crossSlot]
@@ -202,7 +204,7 @@ export class ShardedStore implements ConsistentStore {
   }
 }
 
-/** PUBLISH and PUBSUB need no shard. */
+/** Whether the batch is PUBLISH or PUBSUB, which need no shard. */
 function isAboutChannels(batch: Batch): boolean {
   const name = batch.isTransaction ? undefined : batch.command.name
   return name === 'PUBLISH' || name === 'PUBSUB'

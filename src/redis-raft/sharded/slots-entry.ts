@@ -6,11 +6,11 @@ import type { ShardStart } from '../../redis/slots/index.ts'
 export const slotsEntryName = 'redis/slots'
 
 export interface StoredShard extends ShardStart {
-  /** Those at its creation. None for the child of a split. */
+  /** The voters with which the shard was created. Empty for the child of a split. */
   readonly voters: readonly NodeId[]
 }
 
-/** None until a client has used the sharded database. */
+/** Returns the shards in the catalog. There are none until a client has used the sharded database. */
 export function storedShards(catalog: CatalogReads): readonly StoredShard[] {
   const entry = catalog.get(slotsEntryName)
   const shards = (entry === undefined ? [] : objectOf(entry.value).shards) as readonly StoredShard[]
