@@ -41,18 +41,18 @@ const tickMs = 1_000
 const markMs = 5_000
 /** A peer that has been behind for this long is reported to the operator. */
 const awayMs = 5 * 60_000
-/** A write waits at most this long for the peers to catch up. It must not depend on them. */
+/** A write waits at most this long for the peers to catch up, because it must not depend on them. */
 const backlogWaitMsMax = 1_000
-/** Attempts to get a response with a current GC watermark and epoch. */
+/** The most attempts of a quorum read to get a response with a current GC watermark and epoch. */
 const fetchesMax = 5
 /** The pause before a retry when a peer has another placement. Nodes learn a new one within about a second. */
 const epochPauseMs = 400
-/** Register digests in one response. The caller sends the registers beyond them without a comparison. */
+/** The most register digests in one response. The caller sends the registers beyond them without a comparison. */
 const digestsMax = 1024 * 1024
 /** A message above 64 MiB closes the connection between two nodes, which Raft also uses. */
 const responseBytesMax = 32 * 1024 * 1024
 
-/** Derived from a member list and a placement. */
+/** The view of the cluster that follows from a member list and a placement. */
 interface Cluster {
   readonly list: MemberIds
   readonly placement: Placement
@@ -100,7 +100,7 @@ export class AntiEntropy {
     this.#tick()
   }
 
-  /** No other node replicates the data. */
+  /** Whether no other node replicates the data. */
   get isAlone(): boolean {
     return this.#cluster().members.length < 2
   }
@@ -110,12 +110,12 @@ export class AntiEntropy {
     return this.#cluster().epoch
   }
 
-  /** Some keys are stored only on other nodes. */
+  /** Whether some keys are stored only on other nodes. */
   get isSharded(): boolean {
     return isSharded(this.#options.own.placement) && !this.isAlone
   }
 
-  /** Whether this node is a serving replica of the key, and so has all of it, including its own writes. */
+  /** Whether this node is a serving replica of the key, and so has all of the key's data, including this node's own writes. */
   serves(key: string): boolean {
     return this.replicas.serves(this.#options.members.self, slotOf(key))
   }
@@ -129,12 +129,12 @@ export class AntiEntropy {
     return (this.#links.get(member)?.ackedIn(this.epoch) ?? 0) >= timestamp
   }
 
-  /** All replicas have the data that this node held when the epoch began. */
+  /** Whether all replicas have the data that this node held when the epoch began. */
   get isSynced(): boolean {
     return this.#acked > 0
   }
 
-  /** Clients have written here since the start, and no peer has confirmed the last write. */
+  /** Whether clients have written here since the start, and no peer has confirmed the last write. */
   get hasUnreplicatedWrites(): boolean {
     const { lastWrite } = this.#options.own
     return !this.isAlone && lastWrite > this.#lastWriteAtStart && this.#replicaCountOf(lastWrite) < 2
@@ -192,7 +192,10 @@ export class AntiEntropy {
     return this.#replicaCountOf(timestamp)
   }
 
-  /** Backpressure: resolves when the local writes on their way to the peers fit into their memory. Undefined: they do now. */
+  /**
+   * Applies backpressure. Returns undefined if the local writes on their way to the peers fit into the peers' memory, and
+   * otherwise a promise that resolves when they do, or after `backlogWaitMsMax`.
+   */
   waitForBacklog(): Promise<unknown> | undefined {
     return this.#links.size > 0 && this.#isBacklogTooLarge()
       ? this.#until(() => !this.#isBacklogTooLarge(), backlogWaitMsMax)
@@ -222,7 +225,7 @@ export class AntiEntropy {
 
   /**
    * Resolves with true once a quorum of the slot's replicas has all local writes so far, and with false after `timeoutMs`.
-   * Without a slot, the writes can be in any.
+   * Without a slot, the writes can be in any slot.
    */
   waitForQuorum(slot: number | undefined, quorum: Quorum, timeoutMs: number): Promise<boolean> {
     const timestamp = this.#options.own.lastWrite
@@ -430,7 +433,7 @@ export class AntiEntropy {
   get #stable(): Timestamp {
     const { own, members } = this.#options
     if (this.#cluster().members.every((id) => id === members.self)) return own.mark()
-    // A node gets no tombstones for its hints, so the GC watermark must wait until they are dropped.
+    // A node gets no tombstones for its hints, so the GC watermark must wait until the hints are dropped.
     return this.#hintsThrough === undefined ? Math.min(own.durableMark, this.#acked) : 0
   }
 
@@ -488,7 +491,7 @@ export class AntiEntropy {
   async handle(bytes: Uint8Array): Promise<Uint8Array> {
     const { own } = this.#options
     while (own.isHeld) await own.released()
-    // Otherwise the peers' changes would pile up in memory.
+    // With a full disk, the peers' changes would pile up in memory.
     if (own.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
     const { header, request } = readRequest(bytes)
     const refusal = this.#refusalOf(header, request)
@@ -507,7 +510,7 @@ export class AntiEntropy {
     const written = writeResponse(this.#header(), response)
     if (written.length > responseBytesMax)
       throw new QuorateError('request-too-large', 'a key is too large to be sent at once')
-    // The peer relies on the response, even if this node crashes.
+    // The response waits for the disk, because the peer relies on it even if this node crashes.
     await own.durable()
     return written
   }
@@ -522,8 +525,8 @@ export class AntiEntropy {
     this.#ahead.delete(header.from)
     this.#heard(header)
     const { replicas, epoch } = this.#cluster()
-    // The two nodes would compare different slots, and an old request could resurrect data that was deleted before this node
-    // became a replica.
+    // With different epochs, the two nodes would compare different slots, and an old request could resurrect data that was
+    // deleted before this node became a replica.
     if (replicas.isSharded && header.epoch !== epoch) return 'epoch'
     if (!('published' in request)) return 'none'
     if (request.receiver !== own.run) return 'run'

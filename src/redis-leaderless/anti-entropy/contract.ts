@@ -6,23 +6,23 @@ import type { MemberIds, Placement } from '../ring/index.ts'
 /** This node's replica, in memory and on disk. */
 export interface LocalReplica {
   readonly data: CrdtMap
-  /** The latest placement that this node knows. It is durable before any of its effects. */
+  /** The latest placement that this node knows. It is durable before any change that it causes. */
   readonly placement: Placement
   /** A random id of this process. */
   readonly run: number
-  /** A timestamp after all local writes so far, and before all later ones. */
+  /** Returns a timestamp after all local writes so far, and before all later ones. */
   mark(): Timestamp
   /** The timestamp of the last local write. */
   readonly lastWrite: Timestamp
-  /** All future local writes get later timestamps, even after a crash. */
+  /** A timestamp that all future local writes exceed, even after a crash. */
   readonly durableMark: Timestamp
-  /** Changes wait in memory until there is space. */
+  /** True while the disk is full. Changes then wait in memory until there is space. */
   readonly isDiskFull: boolean
   /** Advances `durableMark`. */
   keepMark(): void
   /** Advances the clock to a peer's timestamp. Returns false if that is too far ahead of the wall clock. */
   accept(timestamp: Timestamp): boolean
-  /** A transaction is open over several turns. Nothing may be merged until `released` resolves. */
+  /** True while a transaction is open over several turns. Nothing may be merged until `released` resolves. */
   readonly isHeld: boolean
   released(): Promise<void>
   merge(updates: readonly Update[]): void
@@ -45,7 +45,7 @@ export interface Members {
   ): Promise<Uint8Array>
 }
 
-/** A node's first actor id. A node that has lost its data rejoins with another node id. */
+/** Returns a node's first actor id. Deriving it is safe, because a node that has lost its data rejoins with another node id. */
 export function actorOf(id: NodeId): Actor {
   return Number(BigInt.asUintN(31, id))
 }

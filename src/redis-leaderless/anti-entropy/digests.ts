@@ -11,9 +11,9 @@ export interface SlotRanges {
 type TurnTime = Pick<Time, 'monotonicMs' | 'yieldTurn'>
 
 const turnMsMax = 5
-/** Slots between two reads of the clock. */
+/** The number of slots between two reads of the clock. */
 const slotsPerCheck = 16
-/** Registers between two reads of the clock. */
+/** The number of registers between two reads of the clock. */
 export const registersPerCheck = 256
 
 /** Splits long work into turns of the event loop. */

@@ -43,23 +43,23 @@ const retryMs = 500
 /** An idle link still exchanges headers at this interval. */
 const silenceMsMax = 5_000
 const batchBytesMax = 256 * 1024
-/** The peer merges a batch in one turn. */
+/** The most registers in a batch, which the peer merges in one turn. */
 const batchCountMax = 2_000
-/** Pub/Sub messages that wait for the next batch. They are sent in one request. */
+/** The limits for the Pub/Sub messages that wait for the next batch. They are sent in one request. */
 const publishedCountMax = 10_000
 const publishedBytesMax = 8 * 1024 * 1024
 /** The mean interval of periodic anti-entropy. It repairs unforeseen differences, and spreads data received from third nodes. */
 const comparisonMs = 30_000
 /** Slots per range. A comparison checks all ranges, then the slots of those that differ. */
 const rangeSlots = 256
-/** A refused request is rebuilt with the header of the response, and retried. */
+/** The most attempts of a refused request. Each retry is rebuilt with what the header of the response has told. */
 const refusalsMax = 5
 /** A comparison sends the missing registers in groups of this size. */
 const missingCountMax = 10_000
 
 /** Replicates to one peer: pushes changed registers, and runs anti-entropy when it cannot know what the peer lacks. */
 export class Link {
-  /** The peer finds this node's clock too far ahead. */
+  /** True while the peer refuses requests because it finds this node's clock too far ahead. */
   isRefused = false
   /** When the peer was last up to date, on the monotonic clock. */
   upToDateMs: number
@@ -67,28 +67,28 @@ export class Link {
   readonly #waiting = new PendingRegisters()
   #published: Published[] = []
   #publishedBytes = 0
-  /** The peer's current run. */
+  /** The id of the peer's current process (run). */
   #receiver = 0
   #lastNumber = 0
   #epoch = 0
   /** All local writes up to this timestamp are durable on the peer. */
   #acked: Timestamp = 0
-  /** The size of the changes since those that the peer has accepted last. */
+  /** The size of the local changes that the peer has not accepted yet. */
   #unsentBytes = 0
-  /** The peer has not accepted the last changes. */
+  /** True while the peer has not accepted the last changes. */
   #isFailing = false
-  /** The last request was refused for lack of memory. */
+  /** True if the peer refused the last request for lack of memory. */
   #isPeerFull = false
   /** The first slots of the ranges that are left to compare. Undefined before a comparison. */
   #ranges: number[] | undefined
   /** Incremented when a comparison must restart. */
   #comparison = 0
-  /** `#waiting` has all local writes that the peer may lack. */
+  /** True if `#waiting` has all local writes that the peer may lack. */
   #isPendingComplete = false
   #nextComparisonMs = 0
   /** A paused comparison continues at this time. */
   #continueMs = 0
-  /** A caller waits for a fresh acknowledgement. */
+  /** True while a caller waits for a fresh acknowledgement. */
   #isAckWanted = false
   #isStopped = false
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined
@@ -98,13 +98,16 @@ export class Link {
     this.upToDateMs = options.time.monotonicMs()
   }
 
-  /** The size of the local writes on their way to the peer. 0 while it takes none: nobody should wait for it then. */
+  /**
+   * The size of the local writes on their way to the peer. It is 0 while the peer accepts none, so that no write waits for it.
+   */
   get backlogBytes(): number {
     return this.#isFailing ? 0 : this.#unsentBytes
   }
 
   /**
-   * All local writes up to this timestamp are durable on the peer, and so is the data that came from removed nodes. 0 if unknown.
+   * Returns the timestamp up to which all local writes are durable on the peer, as is the data that came from removed nodes.
+   * Returns 0 if that is unknown for this epoch.
    */
   ackedIn(epoch: number): Timestamp {
     return this.#epoch === epoch ? this.#acked : 0
@@ -128,7 +131,7 @@ export class Link {
     this.#pause?.end()
   }
 
-  /** Messages are dropped if too many wait. */
+  /** Queues a Pub/Sub message for the peer, or drops it if too many wait. */
   publish(message: Published): void {
     const bytes = this.#publishedBytes + message.channel.length + message.text.length
     if (this.#published.length < publishedCountMax && bytes <= publishedBytesMax) {
@@ -162,7 +165,10 @@ export class Link {
     await sleep(time, retryMs)
   }
 
-  /** Tombstones overtake the changes that a full peer refuses. Otherwise no delete at this node could make room for those. */
+  /**
+   * Sends only the queued tombstones to a peer whose memory is full. If they waited behind the changes that it refuses, no delete
+   * at this node could make room there.
+   */
   async #sendTombstones(): Promise<void> {
     const { own } = this.#options
     while (own.isHeld) await own.released()
@@ -339,14 +345,17 @@ export class Link {
     return true
   }
 
-  /** The first slots of the ranges in which this node has data and the peer's digest differs. `isEmpty`: the peer has none. */
+  /**
+   * Returns the first slots of the ranges in which this node has data and the peer's digest differs. `isEmpty` says that the peer
+   * has no data there. Returns undefined if the peer does not respond.
+   */
   async #differing(
     ranges: SlotRanges,
   ): Promise<readonly { readonly slot: number; readonly isEmpty: boolean }[] | undefined> {
     const { own, time, stores } = this.#options
     const theirs = await this.#numbers({ kind: 'digests', ...ranges })
     if (theirs === undefined) return undefined
-    // Hints for the peer make a range differ as well.
+    // `stores` counts all slots of the peer, so the hints that this node holds for it make a range differ as well.
     const digests = await digestsOf(own.data, ranges, time, stores)
     return digests.flatMap((digest, i) =>
       digest === 0 || digest === theirs[i]
@@ -374,7 +383,7 @@ export class Link {
   }
 }
 
-/** Undefined if there is no response in time. */
+/** Sends a request to a peer, and returns the response. Returns undefined if the RPC fails or times out. */
 export async function callMember(
   members: Pick<Members, 'ask'>,
   member: NodeId,
@@ -391,7 +400,7 @@ export async function callMember(
   }
 }
 
-/** Undefined if the register was garbage-collected. The peer has its tombstone then. */
+/** Returns the current state of a register, or undefined if it was garbage-collected. The peer has its tombstone then. */
 function updateOf({ data }: LocalReplica, { key, part, field }: RegisterName): Update | undefined {
   const register = data.key(key)?.register(part, field)
   return register === undefined || register.seen.length === 0

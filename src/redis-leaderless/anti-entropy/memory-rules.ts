@@ -1,11 +1,11 @@
 /**
- * What replication does when memory is short. Every node decides alone whether a write fits, and every replica must then store
- * it. So what is on its way counts too, and a node that would crash takes no more.
+ * What replication does when memory is short. Each node decides alone whether a write fits, and every replica must then store it.
+ * So the writes on their way count as used memory too, and a node whose memory is exhausted accepts no more.
  */
 import type { NodeBudget } from '../../base/io/index.ts'
 import { hasValue, type Update } from '../../redis/crdt/index.ts'
 
-/** A few batches may always be on their way. */
+/** A backlog of this size, a few batches, is always allowed. */
 const backlogBytesMin = 1024 * 1024
 
 /**

@@ -11,10 +11,10 @@ import { readUpdate, type Update, writeUpdate } from '../../redis/crdt/index.ts'
 import type { SlotRanges } from './digests.ts'
 import type { Progress } from './watermark.ts'
 
-/** Begins every request and response. */
+/** The header that begins every request and response. */
 export interface Header extends Progress {
   readonly from: NodeId
-  /** The sender's process. */
+  /** The random id of the sender's process. */
   readonly run: number
   /** The sender's hybrid logical clock. */
   readonly clock: Timestamp
@@ -25,14 +25,14 @@ export interface Header extends Progress {
 export interface Published {
   readonly channel: string
   readonly text: string
-  /** It is for a shard channel, which is another one than the plain channel of that name. */
+  /** True if the message is for a shard channel, which is distinct from the plain channel of that name. */
   readonly isSharded?: boolean
 }
 
 export type Request =
   /**
-   * `receiver` is the run that the sender addresses. `number` increases with each such request of the sender's run. Messages of
-   * shard channels have a kind of their own.
+   * `receiver` is the id of the process (run) that the sender addresses. `number` increases with each such request of the
+   * sender's run. Messages of shard channels have a kind of their own.
    */
   | {
       readonly kind: 'changes' | 'sharded'
@@ -61,7 +61,7 @@ export type Refusal = (typeof refusals)[number]
 
 const version = 1
 const rpcKind = 5
-/** The kind 6 belongs to `clock-bound`. */
+/** The kinds of requests, numbered from 1. The number 6 is taken by `clock-bound`. */
 const kinds = ['changes', 'digests', 'registers', 'keys', 'sharded'] as const
 
 /**
@@ -110,7 +110,7 @@ export class RequestWriter {
     return this.#writer.size
   }
 
-  /** Only for a `changes` request. */
+  /** Appends an update. Only a `changes` or `sharded` request can have updates. */
   add(update: Update): void {
     writeUpdate(this.#writer, update)
   }

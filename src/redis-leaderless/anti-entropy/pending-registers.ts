@@ -12,7 +12,7 @@ export class PendingRegisters {
     return this.#registers.size
   }
 
-  /** Returns false, and drops everything, if there are too many. */
+  /** Queues a register. Returns false, and empties the queue, if there are too many. */
   add({ key, part, field }: RegisterName): boolean {
     this.#registers.set(idOf({ key, part, field }), { key, part, field })
     if (this.#registers.size <= countMax) return true

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../../redis/clocks/index.ts'
 
-/** Reported in every header. */
+/** A node's replication progress, which it reports in every header. */
 export interface Progress {
   readonly epoch: number
   /** All writes of the node up to this timestamp are durable on all their replicas. 0 if unknown. */
@@ -12,8 +12,8 @@ export interface Progress {
 const step = timestampAt(5_000)
 
 /**
- * The GC watermark: the lowest stable timestamp, or 0. A report counts only within its epoch: since then, the node may have
- * become the only one with the tombstones of a removed node.
+ * Returns the GC watermark: the lowest stable timestamp of all members, rounded down to `step`. A report from another epoch
+ * counts as 0, because its node may since have become the only one with the tombstones of a removed node.
  */
 export function watermarkOf(
   members: readonly NodeId[],
@@ -27,7 +27,7 @@ export function watermarkOf(
   return Math.floor(Math.min(...stable) / step) * step
 }
 
-/** A hash that changes with every change of the members or the placement. Its input never repeats. */
+/** Returns a hash that changes with every change of the members or the placement. Its input never returns to an earlier value. */
 export function epochOf(members: readonly NodeId[], removed: readonly NodeId[], placement?: number): number {
   let [low, high] = [0x811c9dc5, members.length]
   const version = placement === undefined ? [] : [0n, BigInt(placement)]
