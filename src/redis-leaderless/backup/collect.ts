@@ -6,13 +6,16 @@ import { cutRound, firstRound } from './rounds.ts'
 import { deliveryMsMax } from './source.ts'
 
 export interface RedisSummary {
-  /** Each slot is counted when its scan reaches it, so the number is exact only if no client wrote. */
+  /** The number of keys. Each slot is counted when its scan reaches it, so the number is exact only if no client wrote. */
   readonly keyCount: number
   /** Ids of the nodes whose last writes may be missing: they did not respond, or could not reach a source. */
   readonly absentMembers: readonly string[]
 }
 
-/** Whole updates, or at the end a `RedisSummary` as JSON. The other field is empty. */
+/**
+ * A part of a backup. It has whole updates, except for the last part, which has a `RedisSummary` as JSON. The other field is
+ * empty.
+ */
 export interface BackupPart {
   readonly updates: Uint8Array
   readonly summary: string

@@ -4,7 +4,7 @@ import type { Members } from '../anti-entropy/index.ts'
 import { type Request, readPiece, writeRequest } from './messages.ts'
 import { askSource, callAll, ignoreRpcError } from './remote-scan.ts'
 
-/** A member that is cut off must not hold up the backup. Its writes are in a later round. */
+/** This timeout is short, because a member that is cut off must not hold up the backup. Its writes are in a later round. */
 const responseMsMax = 1_500
 
 /**
@@ -27,7 +27,7 @@ export class ConsistentCut {
     this.#scan = scan
   }
 
-  /** Call it before the sources are read. They then have all transactions that are not recorded. */
+  /** Starts the recordings. Call it before the sources are read, which then have all transactions that are not recorded. */
   async begin(): Promise<void> {
     await this.#withEach(async (id) => {
       await this.#ask(id, { kind: 'record', scan: this.#scan })
@@ -36,7 +36,10 @@ export class ConsistentCut {
     })
   }
 
-  /** Call it after the sources are read. Returns the members whose last writes may be missing. Error: `cluster-unhealthy`. */
+  /**
+   * Yields the recorded transactions up to the cut, and returns the members whose last writes may be missing. Call it after the
+   * sources are read. Error: `cluster-unhealthy`.
+   */
   async *end(): AsyncGenerator<Uint8Array, readonly NodeId[], void> {
     const timestamp = Math.max(...(await Promise.all(this.#sources.map((id) => this.#clockOf(id)))))
     await this.#withEach((id) => this.#ask(id, { kind: 'cut', scan: this.#scan, timestamp }))
@@ -60,7 +63,7 @@ export class ConsistentCut {
     return new ByteReader(await askSource(this.#members, source, { kind: 'clock' })).u53()
   }
 
-  /** All pieces or none, because a transaction can span two. */
+  /** Returns all pieces of a member's recording, or fails. Some would not do, because a transaction can span two pieces. */
   async #recordingOf(id: NodeId): Promise<readonly Uint8Array[]> {
     const pieces: Uint8Array[] = []
     for (let index = 0; ; index++) {
@@ -70,7 +73,7 @@ export class ConsistentCut {
     }
   }
 
-  /** A member for which `work` fails is absent from then on. */
+  /** Runs `work` for each present member. A member for which it fails counts as absent from then on. */
   async #withEach(work: (id: NodeId) => Promise<unknown>): Promise<void> {
     const attempts = this.#present.map((id) =>
       work(id).catch((error: unknown) => {

@@ -21,8 +21,8 @@ export class UpdateFollower {
   }
 
   /**
-   * Yields the updates since the last round. The first round, and that after `close`, has an empty piece and then all data,
-   * unless it `skipsData`. Returns the members whose last writes may be missing. Error: `cluster-unhealthy`.
+   * Yields the updates since the last round. The first round, also the first after `close`, yields an empty piece and then all
+   * data, unless `skipsData` is set. Returns the members whose last writes may be missing. Error: `cluster-unhealthy`.
    */
   async *read(skipsData: boolean): AsyncGenerator<Uint8Array, readonly string[], void> {
     const members = this.#members
@@ -34,7 +34,7 @@ export class UpdateFollower {
       scans = Array.from(sources, ([source, slots]) => new RemoteScan(members, source, { ...opening, slots }))
       this.#scans = scans
       if (!skipsData) yield emptyBytes
-      // This can take longer than the members can record.
+      // The data is read before the cut begins, because that can take longer than the members can record their transactions.
       yield* firstRound(scans, this.#time)
     }
     return (yield* cutRound(members, ids, scans, this.#newScanId())).map(formatId)

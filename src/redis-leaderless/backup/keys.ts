@@ -2,9 +2,9 @@ import { ByteReader, present } from '../../base/util/index.ts'
 import { CrdtKeyspace, type Keyspace } from '../../redis/commands/index.ts'
 import { CrdtMap, readUpdate, slotOf } from '../../redis/crdt/index.ts'
 
-/** Some whole slots. They are valid until the next ones are asked for. */
+/** Slots whose keys are complete. They are valid until the caller asks for the next ones. */
 export interface WholeSlots {
-  /** Only for reads. */
+  /** The keys of these slots. It must only be read. */
   readonly keyspace: Keyspace
   readonly slots: readonly number[]
 }

@@ -22,7 +22,7 @@ export type Request =
   | { readonly kind: 'cut'; readonly scan: number; readonly timestamp: Timestamp }
 
 const version = 1
-/** By number, from 1. Number 3 is retired. */
+/** The kinds of requests, numbered from 1. Number 3 is retired. */
 const kinds = [
   'slots',
   'deliver',

@@ -2,24 +2,27 @@ import { ByteWriter, emptyBytes } from '../../base/util/index.ts'
 import { type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
 
 export interface Piece {
-  /** Whole updates. Can be empty. */
+  /** Encoded updates, each of them whole. There may be none. */
   readonly updates: Uint8Array
-  /** Keys in the slots that were reached so far, each slot as of then. */
+  /** The number of keys in the slots that the scan has reached, each slot counted when it was reached. */
   readonly keyCount: number
   readonly isLast: boolean
 }
 
-/** A piece must fit into a snapshot chunk. So it ends with the update that fills it, and a larger update gets its own. */
+/**
+ * The size at which a piece ends, with the update that fills it. A larger update gets a piece of its own, so that each piece fits
+ * into a snapshot chunk.
+ */
 export const pieceBytes: number = 2 * 1024 * 1024
 
 /** Encodes updates, and hands them out in pieces, in the same order. */
 export class PieceQueue {
-  /** Of all updates that were ever added. */
+  /** The total size of all updates that were ever added. */
   addedBytes = 0
   readonly #open = new ByteWriter()
   #ended: Uint8Array[] = []
 
-  /** The pieces that wait and take no more updates. */
+  /** The number of pieces that wait and take no more updates. */
   get endedCount(): number {
     return this.#ended.length
   }
@@ -28,7 +31,7 @@ export class PieceQueue {
     for (const part of withoutLargeSiblings(update)) this.#write(part)
   }
 
-  /** The next update begins a new piece. */
+  /** Ends the open piece, so that the next update begins a new one. */
   endPiece(): void {
     if (this.#open.size > 0) this.#ended.push(this.#open.copy())
     this.#open.reset()

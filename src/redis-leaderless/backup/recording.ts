@@ -8,13 +8,13 @@ export type RecordedStore = Pick<LocalStore, 'recorders' | 'accept' | 'isHeld' |
 
 const recordedBytesMax = 32 * 1024 * 1024
 
-/** The transactions that this node runs from now on, up to a cut that is chosen later. */
+/** Records the transactions that this node runs from now on, up to a cut that is chosen later. */
 export class Recording {
   readonly #store: RecordedStore
   readonly #pieces = new PieceQueue()
-  /** For each update: the bytes up to its end, and the clock before its transaction. */
+  /** For each update: its end offset in the recording, and the clock before its transaction. */
   readonly #updates: { readonly end: number; readonly before: Timestamp }[] = []
-  /** Of the updates before the cut. */
+  /** The size of the updates before the cut that were not sent yet. */
   #unsentBytes = 0
 
   /** The caller must call `close`. */
@@ -32,11 +32,11 @@ export class Recording {
       throw new QuorateError('cluster-unhealthy', 'clients write too fast')
     if (!store.accept(timestamp)) throw new QuorateError('cluster-unhealthy', 'the clocks differ too much')
     this.#unsentBytes = this.#updates.findLast(({ before }) => before < timestamp)?.end ?? 0
-    // The cluster would never delete a write that only the backup has.
+    // The recorded writes must be durable. If a crash left one only in the backup, no later delete in the cluster would cover it.
     await store.durable()
   }
 
-  /** Call it after `cut`. */
+  /** Returns the next piece. Call it after `cut`. */
   next(): Piece {
     const updates = this.#pieces.take().subarray(0, this.#unsentBytes)
     this.#unsentBytes -= updates.length

@@ -11,7 +11,9 @@ type Sources = ReadonlyMap<NodeId, readonly number[]>
 /** A node that has not responded by then counts as down. */
 export const slotsMsMax = 3_000
 const responseMsMax = 20_000
-/** A node without a Redis address starts to load the data at its first request. */
+/**
+ * How long a backup waits for all slots to be served. A node without a Redis address loads its data only at its first request.
+ */
 const loadingMsMax = 10_000
 const retryMs = 500
 
@@ -29,7 +31,10 @@ export async function callAll(
   return new Map(ids.flatMap((id, at) => (responses[at] === undefined ? [] : [[id, responses[at]]])))
 }
 
-/** `served` has the slots of each node that has responded. */
+/**
+ * Chooses the node from which each slot is read. `served` has the slots of each node that has responded, as a bitmap. Error:
+ * `cluster-unhealthy`.
+ */
 export async function findSources(
   members: Members,
   ids: readonly NodeId[],
@@ -74,7 +79,7 @@ function missingError(count: number, silent: readonly NodeId[]): QuorateError {
 /** A scan on its source. The caller must call `close`. */
 export class RemoteScan {
   readonly source: NodeId
-  /** Of the slots that the first round has reached. */
+  /** The number of keys in the slots that the first round has reached. */
   keyCount = 0
   readonly #members: Members
   readonly #opening: Extract<Request, { kind: ScanKind }>
@@ -86,7 +91,7 @@ export class RemoteScan {
     this.#opening = opening
   }
 
-  /** The updates of the next round, in pieces. Error: `cluster-unhealthy`. */
+  /** Yields the updates of the next round, in pieces. Error: `cluster-unhealthy`. */
   async *read(): AsyncGenerator<Uint8Array, void, void> {
     const { scan } = this.#opening
     if (this.#index === 0) await this.#ask(this.#opening)

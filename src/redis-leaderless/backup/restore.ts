@@ -21,7 +21,10 @@ function* chunksOf(pieces: Iterable<Uint8Array>): Generator<Uint8Array, void, vo
   yield* pieces
 }
 
-/** Only a single node can write these types. Decodes the whole piece. Error: `frame-malformed`. */
+/**
+ * Whether a piece has a list or a stream, which only a cluster of one node can write. Decodes the whole piece. Error:
+ * `frame-malformed`.
+ */
 export function hasListOrStream(piece: Uint8Array): boolean {
   let isFound = false
   for (const reader = new ByteReader(piece); reader.remaining > 0;) {

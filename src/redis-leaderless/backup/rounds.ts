@@ -5,10 +5,10 @@ import type { Members } from '../anti-entropy/index.ts'
 import { ConsistentCut } from './consistent-cut.ts'
 import type { RemoteScan } from './remote-scan.ts'
 
-/** A source keeps only so many changes, and only for so long. */
+/** The interval at which finished scans are polled. A source keeps only a limited number of changes, and closes an idle scan. */
 const pollMs = 1_000
 
-/** All data, one source after the other. Meanwhile it takes the changes of those that are done. */
+/** Yields all data, one source after the other. Meanwhile it also yields the changes of the sources that are done. */
 export async function* firstRound(
   scans: readonly RemoteScan[],
   time: Time,
@@ -24,7 +24,7 @@ export async function* firstRound(
   }
 }
 
-/** The changes since the last round, with whole transactions. Returns those of `ids` whose last writes may be missing. */
+/** Yields the changes since the last round, with whole transactions. Returns those of `ids` whose last writes may be missing. */
 export async function* cutRound(
   members: Members,
   ids: readonly NodeId[],

@@ -5,7 +5,7 @@ import { type Piece, PieceQueue } from './pieces.ts'
 
 export type ScannedStore = Pick<LocalStore, 'data' | 'followers' | 'isHeld'>
 
-/** `follow` reads the data, and goes on with rounds of changes. `tail` has only these. */
+/** `follow` reads the data, and goes on with rounds of changes. `tail` has only the rounds of changes. */
 export type ScanKind = 'follow' | 'tail'
 
 /** One call of `next` reads this much, which takes about a millisecond. */
@@ -16,7 +16,7 @@ const waitingPiecesMax = 32
 
 /**
  * Reads slots in small steps, and appends each change to a slot that it has passed. Otherwise an element that moves from a later
- * slot to an earlier one would be in neither. The call after a last piece begins the next round.
+ * slot to an earlier one would be in neither. After a round's last piece, `next` begins the next round.
  */
 export class Scan {
   readonly #store: ScannedStore
@@ -24,7 +24,7 @@ export class Scan {
   /** The slots that are read or being read. */
   readonly #reached: Set<number>
   readonly #pieces = new PieceQueue()
-  /** Of the round that has ended. They are the first of `#pieces`. */
+  /** The number of unsent pieces of the round that has ended. They are the first of `#pieces`. */
   #unsentCount = 0
   #keyCount = 0
   #state: 'reading' | 'ended' | 'overrun' = 'reading'
@@ -37,7 +37,7 @@ export class Scan {
     store.followers.add(this.#changed)
   }
 
-  /** Error `overloaded`: clients write faster than the caller reads. */
+  /** Returns the next piece. Error `overloaded`: clients write faster than the caller reads. */
   next(): Piece {
     if (this.#state === 'overrun') {
       const text =
@@ -70,7 +70,9 @@ export class Scan {
     }
   }
 
-  /** Yields undefined for each slot, because empty ones take time, too. */
+  /**
+   * Yields the updates of the slots, and undefined after each slot, so that empty slots count towards the limit of a step too.
+   */
   *#updatesOf(slots: readonly number[], wallMs: () => number): Generator<Update | undefined, void, void> {
     const { data } = this.#store
     for (const slot of slots) {

@@ -10,7 +10,7 @@ export interface BackupSourceOptions {
   readonly self: NodeId
   readonly store: ScannedStore & RecordedStore & Pick<LocalStore, 'placement' | 'mark'>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'deliverTo'>
-  /** This node is new, and lacks data of the slots that it serves. */
+  /** Whether this node is new, and lacks data of the slots that it serves. */
   readonly isLoading: () => boolean
   readonly time: Time
 }
@@ -25,7 +25,7 @@ interface OpenScan {
 
 /** How long a node waits for the sources to acknowledge its writes. */
 export const deliveryMsMax = 10_000
-/** And as many recordings. */
+/** The most open scans. The same limit holds for recordings. */
 const scanCountMax = 4
 /** An idle scan is closed after this time: its caller is gone. */
 const idleMsMax = 60_000
@@ -95,7 +95,7 @@ export class BackupSource {
     this.#add(id, new Scan(store, slots, () => time.wallMs(), kind))
   }
 
-  /** Each backup needs one recording at a time, so the oldest one is left over. */
+  /** Opens a recording. Each backup needs one at a time, so the oldest ones beyond the limit are leftovers, and are closed. */
   #record(id: number): void {
     if (this.#scans.has(id)) return
     this.#add(id, new Recording(this.#options.store))
