@@ -35,7 +35,7 @@ export class Bootstrap {
   readonly #options: BootstrapOptions
   readonly #beganMs: number
   #epoch: number | undefined
-  /** The nodes that have responded in this epoch. False: the node has not bootstrapped itself. */
+  /** The nodes that have responded in this epoch. The value is false for a node that has not bootstrapped itself. */
   readonly #responded = new Map<NodeId, boolean>()
   #missing: readonly NodeId[] = []
   #hasData: boolean
@@ -49,14 +49,14 @@ export class Bootstrap {
   }
 
   /**
-   * This node has the data of the slots that it serves. A peer responds only after it has sent its data, so one response for each
-   * slot is enough. It stays true.
+   * Whether this node has the data of the slots that it serves. A peer responds only after it has sent its data, so one response
+   * for each slot is enough. Once true, it stays true.
    */
   get hasData(): boolean {
     return this.#hasData
   }
 
-  /** For the operator, with the next step. */
+  /** Messages for the operator, each with its remedy. */
   get problems(): readonly string[] {
     const { local, time } = this.#options
     if (local.acceptors.isBootstrapped || time.monotonicMs() - this.#beganMs < patienceMs) return []
@@ -69,7 +69,7 @@ export class Bootstrap {
     this.#isStopped = true
   }
 
-  /** All other nodes have responded in this epoch. */
+  /** Whether all other nodes have responded in this epoch. */
   get hasHeardAll(): boolean {
     const { members } = this.#options
     const { ids, epoch } = members.cluster()
@@ -82,7 +82,7 @@ export class Bootstrap {
     return this.run()
   }
 
-  /** Call it again when a rebalance begins. */
+  /** Copies from the other nodes until nothing is left to do. Call it again when a rebalance begins. */
   async run(): Promise<void> {
     if (this.#isRunning) return
     const { failed, time } = this.#options
@@ -168,12 +168,12 @@ function isTrueOfEachSlot(replicas: Replicas, isTrue: (ofSlot: SlotReplicas) => 
   return true
 }
 
-/** This node may have promised a higher ballot, and would refuse to accept. */
+/** Turns an `accept` into an `adopt`, because this node may have promised a higher ballot, and would then refuse an `accept`. */
 function asAdopted(request: SlotRequest): SlotRequest {
   return request.kind === 'accept' ? { ...request, kind: 'adopt' } : request
 }
 
-/** The proposals that this node has accepted in the slots of another one, from a slot on. */
+/** Returns the response to a `copy` request: the proposals that this node has accepted in the slots of `from`, from `slot` on. */
 export function acceptedSlots(
   { acceptors, data }: Pick<LocalReplica, 'acceptors' | 'data'>,
   members: Pick<Members, 'cluster' | 'hasData'>,
@@ -191,7 +191,10 @@ export function acceptedSlots(
   return encodeAcceptedSlots({ state, watermark, ...found, updates })
 }
 
-/** The current register. Nothing if its tombstone was collected: all replicas have seen the delete then. */
+/**
+ * Returns the current state of the update's register, or nothing if its tombstone was collected: all replicas have seen the
+ * delete then.
+ */
 export function registerNow(data: LocalReplica['data'], { key, part, field }: Update): Updates {
   const register = data.key(key)?.register(part, field)
   return register === undefined || register.seen.length === 0

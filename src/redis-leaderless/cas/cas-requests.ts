@@ -30,15 +30,17 @@ export interface CasRequestsOptions {
 
 type Runner = Pick<Executor, 'dryRun' | 'watchedKeys' | 'isWatchBroken'>
 
-/** The result of a trial on this node. */
+/** The result of a trial: a run of the batch on this node's data that can still be undone. */
 export type Verdict =
-  /** The trial counts. `isExact`: it cannot have raced with another node. */
+  /** The trial's changes are kept. `isExact` says that it cannot have raced with another node. */
   | { readonly kind: 'done'; readonly run: DryRun; readonly isExact: boolean }
   /** The trial is undone. The batch needs a majority, or should have one if that is possible. */
   | { readonly kind: 'needsMajority' | 'prefersMajority' }
   | { readonly kind: 'refused'; readonly reply: Reply }
 
-/** Each Paxos round carries the whole of its keys, so larger ones stay on one node unless they are linearizable. */
+/**
+ * Each Paxos round carries its keys whole. So a batch on keys beyond these limits runs on one node, unless they are linearizable.
+ */
 const registerCountMax = 2_000
 const keyBytesMax = 512 * 1024
 
@@ -76,7 +78,10 @@ export class CasRequests {
     return false
   }
 
-  /** The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys. */
+  /**
+   * Whether no request needs Paxos, because this node is alone and has never used it. The last node of a cluster keeps using
+   * Paxos, so that nodes that join later learn its changes of linearizable keys.
+   */
   get isUnused(): boolean {
     return this.#options.acceptors.isEmpty && this.#options.memberCount() < 2
   }
@@ -112,7 +117,8 @@ export class CasRequests {
     if (hasClaimed && slot !== 'none' && (fitsPaxos || mergeRefusal === undefined))
       return { kind: 'needsMajority' }
     if (mergeRefusal !== undefined) {
-      // Half of a job would stay behind.
+      // A write to a list or stream was refused. If the script has failed on that or taken a lock, it is undone, so that no half
+      // of its work stays behind.
       const hasFailed = isReady(run.replies) && run.replies.some(isError)
       return hasFailed || hasClaimed
         ? { kind: 'refused', reply: mergeRefusal }
@@ -134,7 +140,7 @@ export class CasRequests {
     return repliesIn(await this.#decide(batch, executor, false))
   }
 
-  /** The same, but no key becomes linearizable. Undefined if no majority can decide; then nothing was changed. */
+  /** Like `run`, but no key becomes linearizable. Returns undefined if no majority can decide; then nothing was changed. */
   async runIfPossible(batch: Batch, executor: Runner): Promise<readonly Reply[] | undefined> {
     const keys = batch.requests.flatMap(keysOf)
     const decided = this.#decide(batch, executor, true)
@@ -147,7 +153,10 @@ export class CasRequests {
     }
   }
 
-  /** What a local write of these keys must wait for, so that each batch stays atomic for the clients of this node. */
+  /**
+   * Returns a promise for the batches of `runIfPossible` that a local write of these keys must wait for, or undefined if there
+   * are none. The wait keeps each batch atomic for the clients of this node.
+   */
   pendingFor({ requests }: Batch): Promise<unknown> | undefined {
     if (this.#pending.size === 0) return undefined
     const keys = requests.flatMap((request) => (request.command.access === 'read' ? [] : request.routingKeys))
@@ -194,8 +203,8 @@ export class CasRequests {
 }
 
 /**
- * The keyspace of a speculative run holds only the keys that the batch names. An optional run that uses others is undone, and
- * returns undefined.
+ * Runs a batch on the keyspace of a speculative run, which holds only the keys that the batch names. An optional run that uses
+ * other keys is undone, and returns undefined.
  */
 function runOnScratch(
   batch: Batch,

@@ -9,20 +9,29 @@ import type { Replicas } from '../ring/index.ts'
 /** Commands that run together. All their keys are in one slot. */
 export interface CasRequest {
   readonly keys: readonly string[]
-  /** It changes nothing. */
+  /** True if the request changes nothing. */
   readonly isRead: boolean
-  /** It will probably change nothing, like `SET NX` of a key that is taken. So it first tries without a ballot. */
+  /**
+   * True if the request will probably change nothing, like `SET NX` of a key that is taken. It is then first tried as a read,
+   * without a ballot.
+   */
   readonly mayOnlyRead?: boolean
-  /** It makes no key linearizable and changes no list. It gives up soon without a majority, because its node can run it alone. */
+  /**
+   * True if this node could also run the request alone, so it gives up soon without a majority. Such a request makes no key
+   * linearizable and changes no list.
+   */
   readonly isOptional?: boolean
   /**
-   * It waits while a key has expired but the clock-skew margin has not passed. `SET NX` leaves the key alone then, so an `INCR`
-   * after it would create a new one without a TTL.
+   * True if the request waits while a key has expired but the clock-skew margin has not passed. `SET NX` leaves the key alone
+   * during that time, so an `INCR` after it would otherwise create a new key without a TTL.
    */
   readonly waitsForExpiry?: boolean
   /** The approximate size of the request and its values, in bytes. */
   readonly size: number
-  /** Runs the commands on `keyspace`, whose data is `scratch`. Of several calls, only the updates of one count. */
+  /**
+   * Runs the commands on `keyspace`, whose data is `scratch`. It may be called for several attempts, of which only one takes
+   * effect.
+   */
   run(keyspace: Keyspace, scratch: CrdtMap): Reply
 }
 
@@ -51,19 +60,19 @@ export interface LocalReplica {
  */
 export interface WriterIdentity {
   readonly actor: Actor
-  /** All writes that were on the disk when this process began are earlier, or the last of them. */
+  /** The latest timestamp that was on the disk when this process began. It is 0 for a new disk. */
   readonly startedAt: Timestamp
-  /** The last write of an actor that this node knows, or 0. */
+  /** Returns the timestamp of an actor's last write that this node knows, or 0. */
   latestOf(actor: Actor): Timestamp
-  /** The disk has all writes of the actor. */
+  /** Records that the disk has all writes of the actor, which this node then uses again. */
   confirm(): void
-  /** The disk lacks some. The actor is never used again, and the acceptors must bootstrap again. */
+  /** Records that the disk lacks writes of the actor. The actor is never used again, and the acceptors must bootstrap again. */
   replace(): void
 }
 
 /** The nodes, and the voters of each slot. */
 export interface Cluster {
-  /** All of them, also this one. */
+  /** The ids of all nodes, including this one. */
   readonly ids: readonly NodeId[]
   /** Changes with the membership and the placement. Nodes with the same view have the same epoch. */
   readonly epoch: number

@@ -18,9 +18,9 @@ export const copyStates = ['ready', 'never', 'later'] as const
 /** The proposals that a node has accepted in some slots. */
 export interface AcceptedSlots {
   readonly state: (typeof copyStates)[number]
-  /** Its GC watermark. */
+  /** The GC watermark of that node. */
   readonly watermark: Timestamp
-  /** The first slot of the next response, or the number of all slots. */
+  /** The first slot of the next response, or `slotCount` after the last response. */
   readonly nextSlot: number
   readonly requests: readonly SlotRequest[]
   /** The current state of the registers that committed proposals have changed. */

@@ -8,7 +8,7 @@ export interface DiskCheckOptions {
   readonly local: Pick<LocalReplica, 'identity'>
   readonly members: Members
   readonly time: Time
-  /** The disk is an old copy. */
+  /** Called if the disk turns out to be an old copy. */
   readonly found: () => void
 }
 
@@ -19,7 +19,7 @@ const retryMs = 250
 export class DiskCheck {
   readonly #options: DiskCheckOptions
   readonly #responded = new Set<NodeId>()
-  /** At least one peer has responded, or none has to. */
+  /** True once a peer has responded, or no response is needed. */
   hasResponse = false
   #isStopped = false
 
@@ -37,7 +37,7 @@ export class DiskCheck {
     while (!this.#isStopped) {
       const { ids } = members.cluster()
       const others = ids.filter((id) => id !== members.self && !this.#responded.has(id))
-      // A new disk is no copy.
+      // The disk is confirmed if it is new, or if all peers have responded and none knows a later write.
       if (identity.startedAt === 0 || (ids.includes(members.self) && others.length === 0)) {
         this.hasResponse = true
         identity.confirm()
@@ -57,7 +57,7 @@ export class DiskCheck {
     }
   }
 
-  /** The last write of this node that the peer knows. 0 without a response. */
+  /** Returns the timestamp of this node's last write that the peer knows, or 0 without a response. */
   async #ask(member: NodeId): Promise<number> {
     const { local, members, time } = this.#options
     const request = { kind: 'known', actor: local.identity.actor } as const

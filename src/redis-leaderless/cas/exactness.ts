@@ -2,13 +2,13 @@ import type { Logger } from '../../base/io/index.ts'
 import { factOf, type MergeClass } from '../../redis/commands/index.ts'
 import type { Request } from '../../redis/server/index.ts'
 
-/** Undefined for a request that writes nothing, or that a cluster refuses. */
+/** Returns how concurrent runs of the request merge, or undefined for a request that writes nothing or that a cluster refuses. */
 export function exactnessOf({ command, args }: Request): Exclude<MergeClass, 'none'> | undefined {
   const merge = factOf(command.facts.merge, args)
   return merge === 'none' ? undefined : merge
 }
 
-/** Tells the operator which inexact commands the clients of this node have used in a cluster. */
+/** Tells the operator which inexact commands this node's clients have used in a cluster: those that can race between nodes. */
 export class InexactUses {
   readonly #logger: Logger
   readonly #names = new Set<string>()

@@ -22,7 +22,7 @@
  * Requests that create such a key always go through Paxos, so locks are safe; a release there does nothing, and the lock expires.
  *
  * Files in reading order: `exactness`, `cas-requests`, `trial`, `contract`, `paxos-node`, `speculative-run`, `speculation-turns`,
- * `rpc`, `bootstrap`, `copy-codec`, `disk-check`.
+ * `rpc-codec`, `bootstrap`, `copy-codec`, `disk-check`.
  */
 
 export type { Verdict } from './cas-requests.ts'

@@ -49,7 +49,7 @@ export interface PaxosNodeOptions {
   readonly timeoutMs: number
 }
 
-/** Requests of a slot that arrive while others are decided. */
+/** The most requests of one slot that can wait while others are decided. */
 const waitingCountMax = 10_000
 /** The limits of one proposal's batch of requests. */
 const batchCountMax = 128
@@ -58,20 +58,20 @@ const batchBytesMax = 256 * 1024
 const batchMsMax = 1_000
 /** Each node stores a proposal in one entry of its log. */
 const proposalBytesMax = 6 * 1024 * 1024
-/** The limit for RPCs whose responses wait for the disk. */
+/** The most bytes that RPCs may hold while their responses wait for the disk. */
 const heldBytesMax = 64 * 1024 * 1024
 const rpcBytes = 1_000
 /** A node that has not responded by then counts as silent, and no commit waits for it until it responds again. */
 const silenceMs = 1_000
-/** An old commit could bring back a value whose tombstone was collected since. */
+/** Older RPCs are refused, because an old commit could bring back a value whose tombstone was collected since. */
 const rpcAgeMsMax = 30_000
 /** An acceptor finishes a proposal that its proposer has not committed, after up to twice this time. */
 const unfinishedMsMax = 2_000
 const sweepEveryMs = 30_000
-/** An attempt waits so long for the round of another proposer, which it would only preempt. */
+/** An attempt waits up to this long for the open round of another proposer, which it would only preempt. */
 const yieldMsMax = 100
 const yieldLookMs = 2
-/** Optional requests give up after so many attempts without a majority. */
+/** Optional requests give up after this many attempts without a majority. */
 const optionalTriesMax = 2
 const retries: BackoffPolicy = { firstMs: 8, maxMs: 250, jitter: { min: 0, max: 1 } }
 
@@ -118,16 +118,16 @@ export class PaxosNode {
   readonly #diskCheck: DiskCheck
   /** The highest ballot counter that this process has seen. */
   #counter = 0
-  /** The requests that wait for a slot. The slot is here while some are decided. */
+  /** The requests that wait, by slot. A slot has an entry as long as requests for it are being decided. */
   readonly #slots = new Map<number, Waiting[]>()
   readonly #silent = new Set<NodeId>()
-  /** For each slot, when the last round of another proposer began here, unless it has ended. */
+  /** For each slot in which another proposer has a round open, when this node got the round's prepare. */
   readonly #foreignRounds = new Map<number, { readonly beganMs: number }>()
   #heldBytes = 0
-  /** For slots with a proposal that was not committed here when they started. */
+  /** The timers of `#finishLater`, by slot. Each was started for a proposal that was accepted here but not committed. */
   readonly #unfinished = new Map<number, Timer>()
   #nextSweepMs = Number.NEGATIVE_INFINITY
-  /** No round of an epoch before this one is open. */
+  /** The last epoch for which `finishEarlierRounds` has found that no round of an earlier epoch is open. */
   #finishedEpoch: number | undefined
   #finishing: Promise<Reply> | undefined
   #isStopped = false
@@ -148,12 +148,12 @@ export class PaxosNode {
     void this.#bootstrap.restart()
   }
 
-  /** For operators, with the next steps. */
+  /** Messages for operators, each with its remedy. */
   get problems(): readonly string[] {
     return this.#bootstrap.problems
   }
 
-  /** The acceptors of this node vote. */
+  /** Whether the acceptors of this node vote. */
   get isVoting(): boolean {
     return this.#options.local.acceptors.isBootstrapped && this.#diskCheck.hasResponse
   }
@@ -163,12 +163,12 @@ export class PaxosNode {
     return this.#bootstrap.hasData
   }
 
-  /** During a rebalance: this node has copied the accepted proposals of its slots from all others. */
+  /** During a rebalance, whether this node has copied the accepted proposals of its slots from all others. */
   get hasTakenOver(): boolean {
     return this.#bootstrap.hasHeardAll
   }
 
-  /** Call it periodically, and when the placement has changed. */
+  /** Restarts the bootstrap if needed, and finishes open rounds. Call it periodically, and when the placement has changed. */
   followCluster(): void {
     void this.#bootstrap.run()
     if (this.#options.members.cluster().ids.length < 2) void this.finishEarlierRounds()
@@ -184,8 +184,8 @@ export class PaxosNode {
   }
 
   /**
-   * For the last member, whose local runs would miss the rounds that are open from the time with other members. Undefined if
-   * there are none. Resolves with null, or with one of `problems`.
+   * Finishes the rounds that are still open from the time when this node had peers, which its local runs would miss. Only the
+   * last member needs it. Returns undefined if there are none. The promise resolves with null, or with one of `problems`.
    */
   finishEarlierRounds(): Promise<Reply> | undefined {
     const { members, local } = this.#options
@@ -236,7 +236,7 @@ export class PaxosNode {
       return await this.#handle(bytes)
     } catch (error) {
       if (isQuorateError(error)) throw error
-      // The same request goes to all replicas, and would crash them all.
+      // The error must not stop the node: the same request goes to all replicas, and would crash them all.
       this.#logFailure(error)
       throw new QuorateError('outcome-unknown', 'a Paxos request has failed')
     }
@@ -274,7 +274,10 @@ export class PaxosNode {
     return encodeResponse({ ...response, wallMs: time.wallMs() })
   }
 
-  /** No response may depend on a change that a crash could undo. The caller holds so many bytes meanwhile. */
+  /**
+   * Waits for the disk, because no response may depend on a change that a crash could undo. The caller holds `heldBytes`
+   * meanwhile.
+   */
   async #durable(heldBytes: number): Promise<void> {
     this.#heldBytes += heldBytes
     try {
@@ -284,7 +287,7 @@ export class PaxosNode {
     }
   }
 
-  /** Chosen proposals stay valid. */
+  /** Stops the background work. Chosen proposals stay valid. */
   stop(): void {
     this.#isStopped = true
     this.#bootstrap.stop()
@@ -292,7 +295,10 @@ export class PaxosNode {
     for (const timer of this.#unfinished.values()) timer.cancel()
   }
 
-  /** The proposer may be gone, and then only the acceptors know of its proposal. */
+  /**
+   * Commits the slot's proposal after a delay if it is still open then. Its proposer may be gone, and then only the acceptors
+   * know it.
+   */
   #finishLater(slot: number): void {
     if (this.#isStopped || this.#unfinished.has(slot)) return
     const { local, random, time } = this.#options
@@ -307,13 +313,13 @@ export class PaxosNode {
     this.#unfinished.set(slot, time.startTimer(unfinishedMsMax * (1 + random()), finish))
   }
 
-  /** Resolves with the first problem, or with null. */
+  /** Finishes the open proposals of the slots. Resolves with the first problem, or with null. */
   async #finishAll(slots: readonly number[]): Promise<Reply> {
     const replies = await Promise.all(slots.map((slot) => this.#finish(slot)))
     return replies.find((reply) => reply !== null) ?? null
   }
 
-  /** A request that changes nothing follows the waiting ones, and commits the open proposal. */
+  /** Commits the slot's open proposal, by queueing a request that changes nothing behind the waiting ones. */
   async #finish(slot: number): Promise<Reply> {
     const [update] = this.#options.local.acceptors.of(slot).last?.value ?? []
     if (update === undefined && !this.#slots.has(slot)) return null
@@ -333,7 +339,7 @@ export class PaxosNode {
       replies = await this.#decide(slot, batch, sent)
     } catch (error) {
       if (sent.length === 0 && batch.length > 1) {
-        // One of them is at fault.
+        // One of the requests has thrown before anything was sent, so each is decided alone.
         for (const one of batch) await this.#decideBatch(slot, [one])
         return
       }
@@ -351,7 +357,7 @@ export class PaxosNode {
     this.#options.logger.log('error', 'agreement-failed', { cause })
   }
 
-  /** The replies, or why there are none. `sent` gets the attempts that may count. */
+  /** Returns the replies, or the reason why there are none. It adds each attempt that may take effect to `sent`. */
   async #decide(slot: number, batch: readonly Waiting[], sent: Sent[]): Promise<readonly Reply[] | Problem> {
     const requests = batch.map(({ request }) => request)
     const endMs = Math.max(...batch.map((one) => one.endMs))
@@ -391,13 +397,17 @@ export class PaxosNode {
       await sleep(this.#options.time, yieldLookMs)
   }
 
-  /** A round that changes nothing ends without a message. */
+  /**
+   * Whether another proposer may have a round open. That expires, because a round that changes nothing ends without a message.
+   */
   #isForeignRoundOpen(slot: number): boolean {
     const round = this.#foreignRounds.get(slot)
     return round !== undefined && this.#nowMs < round.beganMs + yieldMsMax
   }
 
-  /** Undefined if the nodes of the first majority do not agree at this moment, or if a request writes. */
+  /**
+   * Tries to answer without a ballot. Returns undefined if the first majority to respond does not agree, or if a request writes.
+   */
   async #read(
     slot: number,
     requests: readonly CasRequest[],
@@ -447,26 +457,26 @@ export class PaxosNode {
         ? await this.#speculate(requests, prepared)
         : { ...made, updates: [], hasNewKey: true, isEarly: false }
     if (run.isEarly) return 'contention'
-    // Without a new proposal, an earlier attempt could still be chosen.
+    // A run without updates needs no proposal, unless an earlier attempt was sent: without a new one, that could still be chosen.
     if (sent.length === 0 && run.updates.length === 0 && this.#isSettled(prepared)) return run.replies
     if (sizeOf(run.updates) > proposalBytesMax) return 'size'
     const all = joinUpdates(prepared.open ?? [], run.updates)
-    // Then the open proposal goes first, and the requests run again.
+    // If both together are too large, the open proposal goes first, and the requests run again.
     const isOnlyOpen = sizeOf(all) > proposalBytesMax
     const { proposal } = proposer.propose(isOnlyOpen ? (prepared.open ?? []) : all)
     if (!isOnlyOpen) sent.push({ ballot, replies: run.replies })
     const chosen = await send({ kind: 'accept', slot, proposal }, [])
     if (chosen?.kind !== 'chosen') return chosen === undefined ? 'quorum' : 'contention'
-    // After a long pause, others have committed it.
+    // The commit is skipped after the deadline: by then the acceptors have committed the proposal themselves.
     const isForAll = run.hasNewKey || requests.some(({ isOptional }) => isOptional)
     if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, isForAll)
     return isOnlyOpen ? 'contention' : run.replies
   }
 
   /**
-   * Resolves when every later request will see the updates. A node that has not heard of a new linearizable key runs without
-   * Paxos, so such a commit waits for all nodes that are not silent. So does one of ordinary keys. Otherwise a majority is
-   * enough.
+   * Sends the commit, and resolves when every later request will see the updates. Usually a majority is enough. With `isForAll`
+   * it waits for all nodes that are not silent. That is for ordinary keys and for a key that has just become linearizable,
+   * because a node that has not heard of the change would use them without Paxos.
    */
   async #commit(
     voters: SlotVoters,
@@ -479,7 +489,7 @@ export class PaxosNode {
       done.add(member)
       return (isForAll ? awaited.every((one) => done.has(one)) : isMajority(voters.sets, done)) || undefined
     })
-    // Anti-entropy takes them to the nodes that are down.
+    // Anti-entropy takes the updates to the nodes that are down.
     this.#options.local.send(request.proposal.value)
     await committed
   }
@@ -528,7 +538,7 @@ export class PaxosNode {
         timer.cancel()
         resolve(result)
       }
-      // Even the local acceptor does not respond while its disk is full.
+      // The broadcast needs its own timer, because even the local acceptor does not respond while its disk is full.
       const timer = this.#options.time.startTimer(timeoutMs, () => finish(undefined))
       for (const member of all) {
         const taken = this.#call(member, bytes, timeoutMs).then((response) => {
@@ -542,7 +552,7 @@ export class PaxosNode {
     })
   }
 
-  /** Undefined without a response, or if its clock is skewed. */
+  /** Returns the response of one acceptor, or undefined if there is none or the acceptor's clock is skewed. */
   async #call(member: NodeId, rpc: Uint8Array, timeoutMs: number): Promise<RpcResponse | undefined> {
     const { members, time, clockErrorMsMax } = this.#options
     const [sentMs, sentWallMs] = [this.#nowMs, time.wallMs()]
@@ -565,7 +575,10 @@ export class PaxosNode {
   }
 }
 
-/** A node that lacks the last proposal gets its current registers, so that a later proposal cannot undo a delete. */
+/**
+ * Returns a promise in which the value of a committed proposal is replaced by the current state of its registers. A proposer that
+ * lacks that proposal proposes it again, and the old values could then undo a delete.
+ */
 function withCurrentRegisters(
   reply: ProposerReply<Updates>,
   data: LocalReplica['data'],

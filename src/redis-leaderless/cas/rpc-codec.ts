@@ -34,7 +34,7 @@ export interface Rpc {
     | { readonly kind: 'copy'; readonly slot: number; readonly from: NodeId }
     /** Asks for the last write of an actor that the node knows. It has a response of its own too. */
     | { readonly kind: 'known'; readonly actor: Actor }
-  /** The response has their registers. */
+  /** The keys whose registers the response must contain. */
   readonly keys: readonly string[]
   /** The clock of the sender. An old request is refused. */
   readonly wallMs: number
@@ -50,9 +50,12 @@ export interface RpcResponse {
 }
 
 /**
- * Shape: `u8 version = 1 | u8 kind = 6 | u53 wallMs | u53 epoch | u8 type | request | list of keys`. The request is one of paxos
- * for type 0, `varint slot` for a read, 1, `varint slot | u64 from` for a copy, 2, and `varint actor` for what is known, 3. The
- * list begins with its length, a varint, and each key is sized.
+ * Shape: `u8 version = 1 | u8 kind = 6 | u53 wallMs | u53 epoch | u8 type | request | list of keys`. The list begins with its
+ * length, a varint, and each key is sized. The request depends on the type:
+ * - 0: a request of `paxos`
+ * - 1, read: `varint slot`
+ * - 2, copy: `varint slot | u64 from`
+ * - 3, known: `varint actor`
  */
 export function encodeRpc({ request, keys, wallMs, epoch }: Rpc): Uint8Array {
   const writer = new ByteWriter()

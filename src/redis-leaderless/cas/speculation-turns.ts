@@ -1,7 +1,7 @@
 import { schedulerOf, type Time } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 
-/** Runs the steps of a speculative run in Redis's share of the event loop. Each can be a long script. */
+/** Runs the steps of a speculative run in Redis's share of the event loop, because each step can be a long script. */
 export function runInTurns<Result>(time: Time, steps: Steps<Result>): Promise<Result> {
   const share = schedulerOf(time).redis
   const { promise, resolve, reject } = Promise.withResolvers<Result>()

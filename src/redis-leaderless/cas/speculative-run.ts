@@ -24,9 +24,9 @@ export interface SpeculativeRunOptions {
 export interface SpeculativeRun {
   readonly replies: readonly Reply[]
   readonly updates: Updates
-  /** A key has become linearizable. */
+  /** True if a key has become linearizable. */
   readonly hasNewKey: boolean
-  /** A request must wait until a key has expired on every clock. */
+  /** True if the run does not count, because a request must wait until one of its keys has expired on every clock. */
   readonly isEarly: boolean
 }
 
@@ -47,7 +47,7 @@ export function* speculate(
   const isEarly = requests.some(
     ({ waitsForExpiry, keys: own }) => waitsForExpiry && own.some((key) => isExpiring(data.key(key), time)),
   )
-  /** The last update of a register contains the earlier ones. */
+  /** The last update of each register, which contains the earlier ones. */
   const updates = new Map<string, Update>()
   let actor = casActor
   const owner: KeyspaceOwner & { isOnlyWriter: boolean } = {
@@ -68,7 +68,8 @@ export function* speculate(
     replies.push(request.run(keyspace, data))
     yield
   }
-  // An update can be proposed again after all nodes have collected the key. Without its expiry, the key would stay for ever.
+  // Each changed key's expiry goes with its updates. They can be proposed again after all nodes have collected the key, which
+  // would then stay for ever without its expiry.
   for (const { key } of [...updates.values()]) {
     const register = data.key(key)?.register('expiry', '')
     if (register !== undefined && hasValue(register)) owner.keep({ key, part: 'expiry', field: '', register })
@@ -77,21 +78,23 @@ export function* speculate(
   return { replies, updates: [...updates.values()], hasNewKey, isEarly }
 }
 
-/** The key has expired, but the clock-skew margin has not passed. */
+/** Whether the key has expired, but the clock-skew margin has not passed. */
 function isExpiring(known: CrdtKey | undefined, time: TimeBounds): boolean {
   if (known?.type === undefined) return false
   const { expiresAt } = known
   return hasExpired(expiresAt, time, 'owner') && !hasExpired(expiresAt, time, 'others')
 }
 
-/** In bytes. */
+/** Returns the encoded size of the updates, in bytes. */
 export function sizeOf(updates: Updates): number {
   const writer = new ByteWriter()
   writeUpdates(writer, updates)
   return writer.size
 }
 
-/** The updates of both. `later` was made with knowledge of `earlier`. */
+/**
+ * Returns the updates of both lists. For a register in both, that of `later` wins, which was made with knowledge of `earlier`.
+ */
 export function joinUpdates(earlier: Updates, later: Updates): Updates {
   return [...new Map([...earlier, ...later].map((update) => [registerName(update), update])).values()]
 }

@@ -5,15 +5,15 @@ import { type Database, isError, type Request } from '../../redis/server/index.t
 
 /** A database that records what the commands of a script do on it. */
 export class Trial implements Database {
-  /** A command has written. */
+  /** True if a command has written. */
   hasWritten = false
-  /** A reply has depended on the data. */
+  /** True if a reply has depended on the data. */
   hasRead = false
-  /** It has set a string after it has tested a key, as a lock does. */
+  /** True if the script has set a string after it has tested a key, as a lock does. */
   hasClaimed = false
-  /** It has used a key that the request does not name. */
+  /** True if the script has used a key that the request does not name. */
   hasStrayed = false
-  /** The error of a write to a list or stream. */
+  /** The error with which a write to a list or stream was refused, if any. */
   mergeRefusal: Reply | undefined
   readonly #database: Database
   readonly #named: ReadonlySet<string>
@@ -27,7 +27,7 @@ export class Trial implements Database {
 
   start(request: Request): ReturnType<Database['start']> {
     const work = this.#database.start(request)
-    // A probe is the server's own look at a key.
+    // A probe is a read by the server itself, not by the script, so it is not recorded.
     if (request.isProbe) return work
     if (!isSteps(work)) return this.#record(request, work)
     return this.#recordAfter(request, work)
@@ -56,7 +56,10 @@ export class Trial implements Database {
     return reply
   }
 
-  /** GET and then SETEX is how caches and token buckets work, which should go on without a majority. */
+  /**
+   * Whether the step looks like taking a lock. GET and then SETEX does not: caches and token buckets work so, and they should go
+   * on without a majority.
+   */
   #isClaim(step: LockStep | undefined): boolean {
     if (step === 'set') return this.#hasTested
     if (step === 'setWithTtl') return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
