@@ -15,23 +15,26 @@ export interface ClockFenceOptions {
   readonly failed: (error: unknown) => void
 }
 
-/** A reading of a peer's wall clock. It refers to the monotonic clock here, so a jump of the wall clock here shows at once. */
+/**
+ * A reading of a peer's wall clock. It is dated on this node's monotonic clock, so a jump of this node's wall clock shows at
+ * once.
+ */
 interface Reading {
   readonly wallMs: number
   readonly sentMs: number
   readonly receivedMs: number
   /** The number of nodes whose clocks agree with that of the peer. */
   readonly agreeing: number
-  /** A test moves the clocks of all nodes together, which outdates the reading. */
+  /** The offset of the test clock at the reading. A test moves the clocks of all nodes together, which outdates the reading. */
   readonly testOffsetMs: number | undefined
 }
 
 const periodMs = 500
-/** A node that hears from nobody for so long accepts writes again, as on any side of a partition. */
+/** An older reading is dropped. So a node that hears from nobody accepts writes again, as on any side of a partition. */
 const readingAgeMsMax = 60_000
 /** How much two clocks drift apart for each millisecond, at most. */
 const drift = 0.0005
-/** Follows the kinds of the requests of anti-entropy. */
+/** The kind of a clock request. It continues the numbering of the requests of `anti-entropy`, whose RPC it shares. */
 const requestKind = 6
 const request = requestOf(rpcKinds.sharedData, Uint8Array.of(requestKind))
 const fenced: Reply = {
@@ -66,7 +69,7 @@ export class ClockFence {
     return this.#cause() === undefined ? undefined : fenced
   }
 
-  /** For operators, with the remedy. */
+  /** Messages for operators, each with its remedy. */
   get problems(): readonly string[] {
     const cause = this.#cause()
     return cause === undefined
@@ -86,7 +89,10 @@ export class ClockFence {
     this.#timer?.cancel()
   }
 
-  /** Of two nodes that differ, the one with which fewer others agree stops. In a tie, both do. */
+  /**
+   * Returns why this node must refuse writes, or undefined. Of two nodes whose clocks differ, the one with which fewer others
+   * agree stops. In a tie, both do.
+   */
   #cause(): string | undefined {
     const { store, time, errorMs } = this.#options
     if (this.#readings.size === 0) return undefined

@@ -23,17 +23,17 @@ interface Waiting {
 /** Holds replies until their writes are durable and in the past of every clock. The two waits overlap. */
 export class CommitWait {
   readonly #options: CommitWaitOptions
-  /** In the order of arrival. A connection or forwarded batch adds one for each turn, for as long as a wait lasts. */
+  /** The replies that wait, in the order of arrival. A connection or forwarded batch adds at most one for each turn. */
   readonly #waiting: Waiting[] = []
   #hasTimer = false
-  /** The last write that was seen, and when it has passed on the monotonic clock. */
+  /** The timestamp of the last write that was seen, and the monotonic time by which it has passed on every clock. */
   #last = { timestamp: 0, dueMs: 0 }
 
   constructor(options: CommitWaitOptions) {
     this.#options = options
   }
 
-  /** A reply may leave now. */
+  /** Whether a reply may be sent now. */
   get isOver(): boolean {
     const { store, time } = this.#options
     return this.#waiting.length === 0 && store.isDurable && this.#dueMs() <= time.monotonicMs()
