@@ -12,7 +12,7 @@ export interface Acceptor<V> {
   readonly promised: Ballot
   /** The highest proposal that this node has accepted or committed. */
   readonly last: Proposal<V> | undefined
-  /** The value of `last` is in the data of this node. */
+  /** True if the value of `last` is in the data of this node. */
   readonly isCommitted: boolean
 }
 
@@ -30,8 +30,8 @@ export type Reply<V> =
 export const newAcceptor: Acceptor<never> = { promised: noBallot, last: undefined, isCommitted: false }
 
 /**
- * The acceptor's reply and its next state. The caller makes the state durable before it replies. It merges the value of a commit
- * into its data, even if a later commit arrived first.
+ * Returns the acceptor's reply and its next state. The caller makes the state durable before it replies. It merges the value of a
+ * commit into its data, even if a later commit arrived first.
  */
 export function handle<V>(
   acceptor: Acceptor<V>,
@@ -55,7 +55,10 @@ export function handle<V>(
 const accepted = { kind: 'accepted' } as const
 const committed = { kind: 'committed' } as const
 
-/** Ignores a higher promise: that round may never finish, and then the next one must find this proposal. */
+/**
+ * Takes over a proposal even if a higher ballot was promised: that round may never finish, and the next one must then find the
+ * proposal.
+ */
 function adopt<V>(acceptor: Acceptor<V>, proposal: Proposal<V>): Acceptor<V> {
   const isKnown = acceptor.last !== undefined && compareBallots(acceptor.last.ballot, proposal.ballot) >= 0
   return isKnown ? acceptor : { ...commit(acceptor, proposal), isCommitted: false }

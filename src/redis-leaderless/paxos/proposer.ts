@@ -2,7 +2,7 @@ import { assert, type NodeId } from '../../base/util/index.ts'
 import type { Acceptor, Proposal, Reply, Request } from './acceptor.ts'
 import { type Ballot, compareBallots } from './ballot.ts'
 
-/** A round that more proposals than this have followed has an unknown outcome. */
+/** The most earlier ballots that a proposal lists. The outcome of a round that more proposals have followed is unknown. */
 const earlierCountMax = 32
 
 export type Step<V, D> =
@@ -58,7 +58,7 @@ export class Proposer<V, D> {
     this.prepare = { kind: 'prepare', ballot }
   }
 
-  /** `found` is the acceptor's data. It comes with a promise. */
+  /** Takes an acceptor's reply, and returns the next step. `found` is the acceptor's data, which comes with a promise. */
   receive(member: NodeId, reply: Reply<V>, found?: D): Step<V, D> {
     if (reply.kind === 'refused') return this.#refuse(member, reply.promised)
     if (reply.kind === 'promised' && this.#phase === 'prepare') {

@@ -12,14 +12,14 @@ export class SlotAcceptors {
    */
   isBootstrapped: boolean
   readonly #slots = new Map<number, Acceptor<Updates>>()
-  /** For the slots that have some: the keys that become linearizable with the open proposal. */
+  /** By slot, the keys that the slot's open proposal makes linearizable. Slots without such keys have no entry. */
   readonly #claimedKeys = new Map<number, StringSet>()
 
   constructor(isBootstrapped = true) {
     this.isBootstrapped = isBootstrapped
   }
 
-  /** No request has ever arrived. */
+  /** Whether no request has ever arrived. */
   get isEmpty(): boolean {
     return this.#slots.size === 0
   }
@@ -29,8 +29,8 @@ export class SlotAcceptors {
   }
 
   /**
-   * The caller merges `updates` into its data, and makes the request durable before it sends any reply but a refusal. Replaying
-   * the same requests in order restores the acceptors after a restart.
+   * Handles a request for one slot. The caller merges `updates` into its data, and makes the request durable before it sends any
+   * reply but a refusal. Replaying the same requests in order restores the acceptors after a restart.
    */
   handle(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
     const { acceptor, reply } = handle(this.of(request.slot), request)
