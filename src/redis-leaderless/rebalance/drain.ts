@@ -15,11 +15,11 @@ export interface DrainOptions {
   readonly time: Time
 }
 
-/** etcd's tools wait five seconds for the whole removal of a member. */
+/** A drain must be this short, because etcd's tools wait five seconds for the whole removal of a member. */
 const drainMsMax = 3_000
 /** A node that has not responded by then counts as down. */
 const pingMsMax = 1_000
-/** By then, the removal has succeeded or failed. */
+/** How long a node counts as leaving after its drain. By then, the removal has succeeded or failed. */
 const leavingMs = 20_000
 const pollMs = 50
 
@@ -54,7 +54,7 @@ export class Drain {
     this.#options = options
   }
 
-  /** This node may be removed at any moment. */
+  /** Whether this node may be removed at any moment. */
   get isLeaving(): boolean {
     return this.#leavingUntilMs !== undefined && this.#options.time.monotonicMs() < this.#leavingUntilMs
   }
@@ -112,7 +112,10 @@ export class Drain {
   }
 }
 
-/** Half of the remaining replicas are enough: each of their majorities includes one of them. */
+/**
+ * Whether the slot's data survives the removal of `leaving`. It does if half of the remaining replicas are `holders` of it,
+ * because each of their majorities then includes a holder.
+ */
 function isSafe({ sets, all }: SlotReplicas, leaving: NodeId, holders: readonly NodeId[]): boolean {
   const hasHalf = (set: readonly NodeId[]): boolean =>
     set.filter((id) => holders.includes(id)).length >= set.filter((id) => id !== leaving).length / 2

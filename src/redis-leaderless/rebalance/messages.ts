@@ -17,7 +17,7 @@ export type Request = (typeof requests)[number]
 /** A node's report. `isSettled` holds for its epoch. */
 export interface Status extends Omit<MemberReport, 'id'> {
   readonly epoch: number
-  /** It votes in Paxos and is not draining. */
+  /** True if the node votes in Paxos and is not draining. */
   readonly isStaying: boolean
 }
 
@@ -65,7 +65,7 @@ export function writeDrainResponse(mayLeave: boolean): Uint8Array {
   return Uint8Array.of(Number(mayLeave))
 }
 
-/** Undefined if the node does not respond in time. */
+/** Returns the status of a node, or undefined if it does not respond in time. */
 export async function requestStatus(
   members: Pick<Members, 'ask'>,
   member: NodeId,

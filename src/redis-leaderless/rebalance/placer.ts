@@ -38,7 +38,7 @@ const responseMsMax = 1_000
 export class Placer {
   readonly #options: PlacerOptions
   readonly #stopFollowing: () => void
-  /** Set after a poll that found nothing to do. */
+  /** The pause after a poll that found nothing to do. It ends at `untilMs`, or with the epoch. */
   #quiet: { readonly epoch: number; readonly untilMs: number } | undefined
   #timer: Timer | undefined
   #isStopped = false
@@ -56,7 +56,7 @@ export class Placer {
     this.#timer?.cancel()
   }
 
-  /** Resolves once the reported state would survive a crash. */
+  /** Returns this node's report, once the reported state would survive a crash. */
   async status(): Promise<Status> {
     const { store, antiEntropy, paxos, drain, wanted, zone } = this.#options
     const status = {
@@ -106,14 +106,14 @@ export class Placer {
 
   async #step(): Promise<void> {
     const { stored, store, antiEntropy, paxos, members, wanted, time, logger } = this.#options
-    // The members can change during a rebalance.
+    // Paxos is told at each step, because the members can change during a rebalance.
     paxos.followCluster()
     const { epoch, replicas } = antiEntropy
     const isQuiet = this.#quiet?.epoch === epoch && time.monotonicMs() < this.#quiet.untilMs
     if (!stored.isLeader || isQuiet || (wanted === 'all' && !replicas.isSharded)) return
     try {
       const { replace } = stored.read()
-      // After a new cluster was forced, the catalog can have an earlier version than this node.
+      // The node's own placement is the base: after a new cluster was forced, the catalog can have an earlier version.
       const { placement } = store
       const { ids } = members.list()
       const reports = await this.#collectReports(epoch)

@@ -5,32 +5,33 @@ import { decodePlacement, encodePlacement, everywhere, type Placement } from '..
 
 /** The placement in the replicated catalog. */
 export interface StoredPlacement {
-  /** This node writes the next version. */
+  /** Whether this node writes the next version. */
   readonly isLeader: boolean
-  /** The latest version that this node has. `replace` fails if there is a later one by then. Both throw QuorateErrors. */
+  /** Returns the latest version that this node has. `replace` fails if there is a later one by then. Both throw QuorateErrors. */
   read(): { readonly placement: Placement; replace(next: Placement): Promise<void> }
-  /** An operator wants the member to hold nothing. Default: none. */
+  /** Whether an operator wants the member to hold no data. By default, no member drains. */
   isDraining?(id: NodeId): boolean
-  /** Returns a function that unsubscribes. */
+  /** Calls `changed` after each change of the placement. Returns a function that unsubscribes. */
   follow(changed: () => void): () => void
 }
 
 export const placementName = 'redis-placement'
 const changeTimeoutMs = 5_000
 /**
- * The versions of each term of group 0 begin at the term times this. The survivor of a forced cluster may have missed placements
- * that data members have, and they never return to an earlier version. Its term is far ahead, so its next version is, too.
+ * The versions that are written in a term of group 0 begin at the term times this number. The survivor of a forced new cluster
+ * may have missed placements that data members have, and these never return to an earlier version. The survivor's term is far
+ * ahead, so its next version is too.
  */
 const versionsPerTerm = 1_000
 
-/** For a replica without peers. */
+/** The placement of a replica without peers, which never changes. */
 export const fixedPlacement: StoredPlacement = {
   isLeader: false,
   read: () => ({ placement: everywhere, replace: () => Promise.resolve() }),
   follow: () => () => undefined,
 }
 
-/** Without `group`, the catalog is a data member's copy. */
+/** Returns the placement in the catalog. Without `group`, the catalog is a data member's copy, which is only read. */
 export function placementInCatalog(
   catalog: Catalog,
   group: Pick<Group<unknown>, 'isSettledLeader' | 'term'> | undefined,
@@ -61,7 +62,10 @@ export function placementInCatalog(
   }
 }
 
-/** The nodes with slots of sharded data. None if the draining ones must keep theirs, so that a drain does not wait for ever. */
+/**
+ * Returns the nodes that hold slots of sharded data. Returns none if too few nodes remain for the draining ones to give up their
+ * slots, so that a drain does not wait for ever.
+ */
 export function slotHolders(catalog: Catalog, isDraining: (id: NodeId) => boolean): readonly NodeId[] {
   try {
     const { now, next = now } = placementInCatalog(catalog, undefined).read().placement
