@@ -14,7 +14,7 @@ export type Layout = 'all' | { readonly count: number; readonly members: readonl
 /** Determines the replicas of all slots. Each version is committed to the catalog. */
 export interface Placement {
   readonly version: number
-  /** Its replicas have all data and serve clients. */
+  /** The current layout, whose replicas have all data and serve clients. */
   readonly now: Layout
   /** The target of a rebalance, if one is under way. */
   readonly next?: Layout
@@ -23,7 +23,7 @@ export interface Placement {
 export interface MemberReport extends PlacedMember {
   /** The node's configured replication factor. */
   readonly wanted: ReplicationFactor
-  /** The node knows this version, all replicas have its data, and it has copied the accepted proposals of its slots. */
+  /** True if the node knows this version, all replicas have its data, and it has copied the accepted proposals of its slots. */
   readonly isSettled: boolean
 }
 
@@ -31,11 +31,11 @@ export interface MemberReport extends PlacedMember {
 export const everywhere: Placement = { version: 0, now: 'all' }
 
 /**
- * The next version, or the same if there is nothing to do yet. `present` are the members, and `reports` come from those that have
- * responded.
+ * Returns the next version, or `placement` itself if there is nothing to do yet. `present` are the members, and `reports` come
+ * from those that have responded.
  *
  * A rebalance can begin or change its target at any time, because the replicas of `now` take part in every decision meanwhile. It
- * ends only when every node is settled: one with an earlier version could decide without the new replicas. The `draining`
+ * ends only when every node is settled: a node with an earlier version could decide without the new replicas. The `draining`
  * members give up their slots, if enough others remain.
  */
 export function nextPlacement(
@@ -57,7 +57,10 @@ export function replicationFactorOf(layout: Layout): ReplicationFactor {
   return layout === 'all' ? layout : layout.count
 }
 
-/** The replication factor changes only when all nodes ask for the same, which shows that all builds know placements. */
+/**
+ * Returns the layout that the cluster should have. The replication factor changes only when all nodes ask for the same, which
+ * also shows that all builds know placements.
+ */
 function goalOf(last: Layout, present: readonly NodeId[], reports: readonly MemberReport[]): Layout {
   const reported = present.map((id) => reports.find((one) => one.id === id))
   const [wanted, ...others] = new Set(reported.map((report) => report?.wanted))

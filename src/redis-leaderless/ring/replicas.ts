@@ -4,17 +4,17 @@ import { ringOf } from './ring.ts'
 
 /** The members as this node knows them. Each change makes a new object. */
 export interface MemberIds {
-  /** Includes this node. */
+  /** The ids of all members, including this node. */
   readonly ids: readonly NodeId[]
-  /** They never return. */
+  /** The ids of the removed members, which never return. */
   readonly removed: readonly NodeId[]
 }
 
 /** The replicas of one slot. */
 export interface SlotReplicas {
-  /** They have all data and serve clients. Requests go to the first one first. */
+  /** The replicas that have all data and serve clients, in the order in which requests try them. */
   readonly serving: readonly NodeId[]
-  /** They receive all changes. */
+  /** The replicas that receive all changes: the serving ones and, during a rebalance, the new ones. */
   readonly all: readonly NodeId[]
   /** A quorum is needed in each set: the serving replicas and, during a rebalance, the new ones. */
   readonly sets: readonly (readonly NodeId[])[]
@@ -22,7 +22,7 @@ export interface SlotReplicas {
 
 export class Replicas {
   readonly isSharded: boolean
-  /** A rebalance is under way. */
+  /** True while a rebalance is under way. */
   readonly isMoving: boolean
   readonly #everybody: SlotReplicas
   readonly #layouts: readonly ((slot: number) => readonly NodeId[])[]
@@ -38,7 +38,7 @@ export class Replicas {
     this.#layouts = (next === undefined ? [now] : [now, next]).map((layout) => finderOf(layout, members))
   }
 
-  /** Slots with the same replicas have the same object. */
+  /** Returns the replicas of a slot. Slots with the same replicas share one object. */
   of(slot: number): SlotReplicas {
     if (!this.isSharded) return this.#everybody
     let replicas = this.#known.get(slot)
@@ -60,7 +60,7 @@ export class Replicas {
   #find(slot: number): SlotReplicas {
     const sets = this.#layouts.map((find) => find(slot)).filter((set) => set.length > 0)
     const [serving] = sets
-    // All its replicas were removed. Until it has new ones, no node may drop its data.
+    // All replicas of the slot were removed. Until it has new ones, every node counts as one, so that none drops the slot's data.
     if (serving === undefined) return this.#everybody
     const name = sets.join(' ')
     const replicas = this.#shared.get(name) ?? { serving, all: [...new Set(sets.flat())], sets }
@@ -69,7 +69,10 @@ export class Replicas {
   }
 }
 
-/** Only removed nodes are left out. One that is merely unknown here still counts for a majority. */
+/**
+ * Returns the function from a slot to its replicas in a layout. It leaves out only removed nodes: a node that is merely unknown
+ * here still counts for a majority.
+ */
 function finderOf(layout: Layout, { ids, removed }: MemberIds): (slot: number) => readonly NodeId[] {
   if (layout === 'all') return () => ids
   const left = new Map(layout.members.flatMap(({ id }) => (removed.includes(id) ? [] : [[formatId(id), id]])))
@@ -80,7 +83,7 @@ function finderOf(layout: Layout, { ids, removed }: MemberIds): (slot: number) =
   return (slot) => ring(slot).flatMap(({ id }) => left.get(id) ?? [])
 }
 
-/** False: every node stores everything. */
+/** Whether the data is sharded, or on its way to be. If not, every node stores everything. */
 export function isSharded({ now, next }: Placement): boolean {
   return now !== 'all' || next !== undefined
 }

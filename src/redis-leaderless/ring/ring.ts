@@ -17,7 +17,7 @@ interface ZoneCounts {
   readonly shared: number
 }
 
-/** Virtual nodes. With fewer, the load would be uneven. */
+/** The number of virtual nodes of each member. With fewer, the load would be uneven. */
 const pointsPerMember = 256
 
 /**
@@ -71,7 +71,7 @@ function firstAt(points: readonly Point[], position: number): number {
   return low
 }
 
-/** A position on the ring. FNV-1a alone would leave similar strings close together. */
+/** Hashes a text to a position on the ring. FNV-1a alone would leave similar strings close together, so its result is mixed. */
 function positionOf(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
