@@ -8,7 +8,10 @@ export function isAboutSubscribers({ command, args }: Request): boolean {
   return command.kind === 'pubsub' && /^(shard)?(numsub|channels)$/i.test(args[1] ?? '')
 }
 
-/** Runs `PUBSUB NUMSUB` or `PUBSUB CHANNELS` on all reachable nodes. socket.io counts its servers with the first. */
+/**
+ * Runs `PUBSUB NUMSUB` or `PUBSUB CHANNELS` on all reachable nodes, and joins the replies. socket.io counts its servers with
+ * NUMSUB.
+ */
 export async function queryAllSubscribers(
   forwarder: Forwarder,
   request: Request,

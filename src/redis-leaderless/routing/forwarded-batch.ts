@@ -12,17 +12,17 @@ export interface WatchedKey {
 
 /** Work that one node does for the client of another. */
 export type ForwardedBatch =
-  /** The requests do not run if a watched key has changed. */
+  /** Runs requests, unless a watched key has changed. */
   | ({ readonly kind: 'run'; readonly watched: readonly WatchedKey[] } & ForwardedRequests)
-  /** Its reply is a list with the digest of each key. */
+  /** Asks for a list with the digest of each key. */
   | { readonly kind: 'digests'; readonly keys: readonly string[] }
-  /** Its reply is a list with the number of keys in each slot. */
+  /** Asks for a list with the number of keys in each slot. */
   | { readonly kind: 'counts' }
-  /** Its reply comes when `receiver` has the writes of this node. It is 0 if that takes too long, and otherwise 1. */
+  /** Makes the node pass its writes to `receiver`. The reply is 1 when `receiver` has them, or 0 if that takes too long. */
   | { readonly kind: 'handoff'; readonly receiver: NodeId }
-  /** Each request has one slot. Its reply is a list with the replies to the first ones. The others have not run. */
+  /** Runs requests of one slot each. The reply lists the replies to the first requests, and the other requests have not run. */
   | { readonly kind: 'pipeline'; readonly user: string | undefined; readonly requests: readonly Request[] }
-  /** Its reply is 1 as soon as one of the sorted sets has an element, or 0 after `waitMs`. */
+  /** Waits for an element. The reply is 1 as soon as one of the sorted sets has one, or 0 after `waitMs`. */
   | { readonly kind: 'wait'; readonly keys: readonly string[]; readonly waitMs: number }
 
 /** The precondition that the receiver checks: it serves the slot, or has the epoch of the sender. */

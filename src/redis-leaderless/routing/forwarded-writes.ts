@@ -19,9 +19,9 @@ interface Writer {
 
 /** The handoffs of one writer to another replica. Each covers all slots. */
 interface Receiver {
-  /** No request waits for the writes up to this number any more. */
+  /** The number of the last write whose handoff has ended, with or without success. No request waits for writes up to it. */
   through: number
-  /** Resolves with the number of the last write that it covers, whether or not it succeeds. */
+  /** The handoff under way. It resolves with the number of the last write that it covers, whether or not it succeeds. */
   running: Promise<number> | undefined
   succeededMs: number
 }
@@ -58,8 +58,8 @@ export class ForwardedWrites {
   }
 
   /**
-   * The replicas in the order in which to try them. Those at the front that may be far behind go to the end, and get their
-   * handoff in the background. So no client waits for a replica that has restarted or whose disk is full.
+   * Returns the replicas in the order in which to try them. Those at the front that may be far behind go to the end, and get
+   * their handoff in the background. So no client waits for a replica that has restarted or whose disk is full.
    */
   ordered(replicas: readonly NodeId[], slot: number): readonly NodeId[] {
     const { time, failed } = this.#options

@@ -25,12 +25,15 @@ export interface Delivered {
 /** `unmet`: the precondition failed. `unsent`: the batch has not run. `lost`: it may have. */
 type Failure = 'unmet' | 'unsent' | 'lost'
 
-/** Longer than a replica waits for Paxos and then for a write quorum. */
+/** This timeout is longer than a replica waits for Paxos and then for a write quorum. */
 const responseMsMax = 12_000
-/** A request waits so long for the handoff of hinted writes to its replica. */
+/** A request waits up to this long for the handoff of hinted writes to its replica. */
 const handoffMsMax = 1_500
 const retryMs = 100
-/** Each wait at another node is a pending RPC, and Raft needs those too. Further clients poll, as do those with more keys. */
+/**
+ * The most waits at other nodes: each is a pending RPC, and Raft needs RPCs too. Further clients poll instead, as do those with
+ * more than `waitKeyCountMax` keys.
+ */
 const remoteWaitCountMax = 1_024
 const waitKeyCountMax = 64
 
@@ -62,7 +65,7 @@ export class Forwarder {
     return this.#options.antiEntropy.replicas
   }
 
-  /** This node holds only some of the slots. */
+  /** Whether this node holds only some of the slots. */
   get isSharded(): boolean {
     return this.#options.antiEntropy.isSharded
   }
@@ -76,7 +79,7 @@ export class Forwarder {
     return this.#options.members.list().ids.includes(member)
   }
 
-  /** Runs a batch on a replica of the slot. If none responds, this node runs it as a hinted write, if it needs no data. */
+  /** Runs a batch on a replica of the slot. If none responds and the batch needs no data, this node runs it as a hinted write. */
   async toReplica(slot: number, forwarded: ForwardedBatch): Promise<Delivered> {
     const { store, liveness, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
@@ -109,7 +112,10 @@ export class Forwarder {
     return isBlind ? this.#runHere(forwarded) : { reply: problems.replica, member: this.self }
   }
 
-  /** The other node that `toReplica` would ask at once. */
+  /**
+   * Returns the other node to which `toReplica` would send a batch at once. Undefined if this node serves the slot, no replica is
+   * reachable, or a handoff must come first.
+   */
   remoteReplicaOf(slot: number): NodeId | undefined {
     const { liveness } = this.#options
     if (this.#responder.serves(slot)) return undefined
@@ -118,7 +124,10 @@ export class Forwarder {
     return member === undefined || this.#writes.isBehind(member, slot) ? undefined : member
   }
 
-  /** The replies to the first requests, perhaps none. `member` is the `remoteReplicaOf` each, and the others may run again. */
+  /**
+   * Sends requests whose `remoteReplicaOf` is `member`, and returns the replies to the first ones, perhaps none. The requests
+   * without a reply may be sent again.
+   */
   async sendPipeline(
     member: NodeId,
     requests: readonly Request[],
@@ -127,7 +136,7 @@ export class Forwarder {
     const result = await this.#send(member, 'none', { kind: 'pipeline', user, requests })
     if (result === 'lost')
       return requests.slice(0, requests.findLastIndex(mayWrite) + 1).map(() => problems.unknown)
-    // This node replies itself if it could not send the message.
+    // A result from this node is the error of `#send` for a message that it could not send, so nothing has run.
     if (typeof result === 'string' || result.member === this.self) return []
     const { reply } = result
     const replies: readonly Reply[] = Array.isArray(reply) ? reply : requests.map(() => problems.failure)
@@ -136,7 +145,10 @@ export class Forwarder {
     return replies
   }
 
-  /** Whether one of the sorted sets has got an element within `leftMs`, or within a second. Undefined: the caller must poll. */
+  /**
+   * Resolves with whether one of the sorted sets has got an element within `leftMs`, but at most `keyWaitMsMax`. Resolves with
+   * undefined if this wait is not possible, and the caller must poll.
+   */
   async awaitElement(slot: number, keys: readonly string[], leftMs: number): Promise<boolean | undefined> {
     if (keys.length > waitKeyCountMax) return undefined
     if (this.#responder.serves(slot)) return await this.#responder.waits.wait(keys, leftMs)
@@ -180,7 +192,10 @@ export class Forwarder {
     }
   }
 
-  /** Retries for `waitMs`, and the batch itself may take as long. Undefined if the node does not respond. */
+  /**
+   * Runs a batch on one node. It retries for `waitMs`, and the batch itself may take as long. Undefined if the node does not
+   * respond.
+   */
   async toMember(member: NodeId, forwarded: ForwardedBatch, waitMs: number): Promise<Reply | undefined> {
     const { time } = this.#options
     const endMs = time.monotonicMs() + waitMs

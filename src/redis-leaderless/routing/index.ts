@@ -11,7 +11,7 @@
  * 3. Hinted handoff: while no replica responds, a node accepts the writes that do not depend on the current value, and hands them
  *    to the replicas later. It never reports a key as missing because it is no replica of it.
  * 4. Read-your-writes: before a slot's requests change their replica, the last one hands its writes to the next, if it responds.
- * 5. The requests of a client run in their order. Only neighbours with the same replica travel together.
+ * 5. The requests of a client run in their order. Only consecutive requests with the same replica travel together.
  *
  * Files in reading order: `router`, `plan`, `forwarder`, `responder`, `forwarded-batch`, `forwarded-writes`, `key-waits`,
  * `all-keys`, `all-subscribers`.

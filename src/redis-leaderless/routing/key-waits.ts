@@ -11,7 +11,7 @@ export const keyWaitMsMax = 1_000
 export class KeyWaits {
   readonly #store: Pick<LocalStore, 'data' | 'followers'>
   readonly #time: Time
-  /** The oldest comes first. */
+  /** The waits for each key, oldest first. */
   readonly #waiting = new StringMap<Set<Wake>>()
 
   constructor(store: Pick<LocalStore, 'data' | 'followers'>, time: Time) {

@@ -5,10 +5,10 @@ import { commonSlot, ok, Request } from '../../redis/server/index.ts'
 
 /** The place where a batch runs. */
 export type Plan =
-  /** It needs no data, or is malformed. */
+  /** The batch runs on this node, because it needs no data or is malformed. */
   | { readonly kind: 'here' }
   | { readonly kind: 'slot'; readonly slot: number }
-  /** One request for each slot. `join` gets their replies. */
+  /** The request is split into one for each slot, and `join` combines their replies. */
   | { readonly kind: 'parts'; readonly parts: readonly Part[]; join(replies: readonly Reply[]): Reply }
   | { readonly kind: 'allKeys' }
   | { readonly kind: 'refused'; readonly reply: Reply }
@@ -59,7 +59,9 @@ export function mayWrite({ command }: Request): boolean {
   return command.access !== 'read'
 }
 
-/** Whether a node can run the request as a hinted handoff, without a replica. `hasString`: it holds a hint for this key. */
+/**
+ * Whether a node that is no replica can run the request as a hinted write. `hasString` tells whether it holds a hint for a key.
+ */
 export function needsNoReplica(request: Request, hasString: (key: string) => boolean): boolean {
   const { args, command } = request
   if (factOf(command.facts.isBlind, args)) return true
@@ -70,13 +72,13 @@ function refused(error: string): Plan {
   return { kind: 'refused', reply: { error } }
 }
 
-/** The other commands concern the connection, which stays on this node. */
+/** Whether the request can run on another node. The other commands concern the connection, which stays on this node. */
 function isForwardable({ command, blockingPop }: Request): boolean {
   const needsData = command.data !== undefined || blockingPop !== undefined || command.kind === 'script'
   return needsData || command.flags.has('inScripts') || command.name === 'UNWATCH'
 }
 
-/** Each key has `step` arguments. */
+/** Splits a request by the slots of its keys. Each key comes with `step` arguments, including itself. */
 function split({ args: [name = '', ...args], command }: Request, step: number): Plan {
   const parts = new Map<number, { args: string[]; index: number }>()
   /** For each key its part, and its position there. */

@@ -25,7 +25,10 @@ export interface ResponderOptions {
 export const placementMsMax = 3_000
 /** A peer message above 64 MiB closes the connection, which Raft shares. */
 export const messageBytesMax: number = 32 * 1024 * 1024
-/** A replica leaves the rest of a pipeline to the next message after this time, or with so many bytes of replies. */
+/**
+ * A replica leaves the rest of a pipeline to the next message after `pipelineMsMax`, or when its replies reach
+ * `pipelineBytesMax`.
+ */
 const pipelineMsMax = 100
 const pipelineBytesMax = 1024 * 1024
 
@@ -58,11 +61,12 @@ export class Responder {
     const response = await this.replyTo(forwarded)
       .then((reply) => responseWith(reply, forwarded))
       .catch((error: unknown) => {
-        // An exception closes only the connection of a local client, so it must not stop this node either.
+        // An exception of a local client's request closes only its connection, so that of a forwarded one must not stop the node
+        // either.
         this.#options.logger.log('error', 'errand-failed', { cause: String(error) })
         return writeResponse(problems.failure)
       })
-    // The reply may show changes of any client of this node.
+    // The response waits, because the reply may show changes of any client of this node that are not durable yet.
     await this.#options.settled()
     return response
   }
@@ -100,7 +104,7 @@ export class Responder {
   }
 }
 
-/** In a pipeline, only the last reply can be too large. */
+/** Encodes the response, with an error in place of a reply that is too large. In a pipeline, only the last reply can be. */
 function responseWith(reply: Reply, { kind }: ForwardedBatch): Uint8Array {
   const response = writeResponse(reply)
   if (kind !== 'pipeline') return response.length > messageBytesMax ? writeResponse(problems.reply) : response

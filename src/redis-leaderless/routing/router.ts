@@ -32,7 +32,7 @@ export interface RouterOptions {
   readonly random: () => number
 }
 
-/** So many parts of one request are in flight at once. */
+/** At most this many parts of one request are in flight at once. */
 const partsAtOnce = 64
 /** A blocked client that cannot be woken polls the replica with exponential backoff. */
 const polls: BackoffPolicy = { firstMs: 10, maxMs: 250 }
@@ -97,7 +97,7 @@ export class Router implements Store {
     return this.#watchedBytes + this.#next.heldBytes
   }
 
-  /** Undefined: the request runs on this node. */
+  /** Returns the reply of a request that is forwarded or refused, or undefined if the request runs on this node. */
   #route(request: Request): Reply | Promise<Reply> | undefined {
     const { forwarder, random } = this.#options
     if (isAboutSubscribers(request)) return queryAllSubscribers(forwarder, request, this.#user())
@@ -115,7 +115,7 @@ export class Router implements Store {
         return this.#runParts(plan, mayWrite(request))
     }
     const { blockMs } = request
-    // Also at a replica, because the slot may move while the client is blocked.
+    // A blocking request goes through `#block` even on a replica, because the slot may move while the client is blocked.
     if (blockMs !== undefined) return this.#block(plan.slot, request, blockMs)
     return forwarder.runsHere(plan.slot) ? undefined : this.#send(plan.slot, [request])
   }
@@ -125,7 +125,7 @@ export class Router implements Store {
     return this.#options.needsMajority(request)
   }
 
-  /** Undefined: the transaction runs on this node. */
+  /** Returns the reply of a transaction that is forwarded or refused, or undefined if the transaction runs on this node. */
   #routeTransaction(requests: readonly Request[]): Reply | Promise<Reply> | undefined {
     const { forwarder } = this.#options
     const watched = [...this.#watched].map(([key, digest]) => ({ key, digest }))
@@ -143,7 +143,7 @@ export class Router implements Store {
     return this.#executor.client.login.user
   }
 
-  /** With `transaction`, the requests run as one, and the reply is an array. */
+  /** Runs requests on a replica of the slot. With `transaction`, they run as one, and the reply is an array. */
   async #send(
     slot: number,
     requests: readonly Request[],
@@ -187,7 +187,7 @@ export class Router implements Store {
       plan.kind === 'slot'
         ? await this.#options.forwarder.toReplica(plan.slot, { kind: 'digests', keys: fresh })
         : { reply: plan.kind === 'refused' ? plan.reply : problems.replica }
-    // Many clients send the transaction without checking this reply.
+    // A failed WATCH aborts the next transaction, because many clients send it without checking this reply.
     this.#hasWatchFailed ||= isError(reply)
     if (isError(reply)) return reply
     for (const [at, key] of fresh.entries()) {
@@ -197,7 +197,10 @@ export class Router implements Store {
     return ok
   }
 
-  /** Each attempt is a transaction, in which the command does not block. A `waitMs` of 0 is for ever. */
+  /**
+   * Runs a blocking request by repeated attempts. Each is a transaction, in which the command does not block. A `waitMs` of 0
+   * means no timeout.
+   */
   async #block(slot: number, request: Request, waitMs: number): Promise<Reply> {
     const { forwarder, time } = this.#options
     const keys = request.blockingPop?.keys
@@ -209,7 +212,8 @@ export class Router implements Store {
       const isEmpty = reply === null || (typeof reply === 'object' && 'noList' in reply)
       const leftMs = endMs - time.monotonicMs()
       if (!isEmpty || leftMs <= 0) return reply
-      // The replica may keep showing an element that a majority knows to be taken.
+      // After a wake-up in vain the next wait is a sleep: the replica may keep showing an element that a majority knows to be
+      // taken.
       wasWoken = keys === undefined || wasWoken ? undefined : await forwarder.awaitElement(slot, keys, leftMs)
       if (wasWoken === undefined) await sleep(time, Math.min(backoffMs(polls, pollCount), leftMs))
       else pollCount = 0
@@ -222,7 +226,10 @@ export class Router implements Store {
     }
   }
 
-  /** WAIT and WAITAOF. Each node that has written knows how many others have its writes, and the minimum counts. */
+  /**
+   * Implements WAIT and WAITAOF. Each node that has written for the client reports how many others have its writes, and the reply
+   * is the minimum.
+   */
   async #waitForReplicas(request: Request): Promise<Reply> {
     const { forwarder } = this.#options
     const forwarded = forwardedRequest(request, this.#user())
