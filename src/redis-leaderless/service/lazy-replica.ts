@@ -33,7 +33,7 @@ import {
 
 export interface ReplicaConfig {
   readonly redisCopies: RedisCopies
-  /** Default: 0, for no clock-bound wait. */
+  /** How far the clocks of two nodes may differ. Default: 0, for no clock-bound wait. */
   readonly clockErrorMs?: number
   readonly zone: string
   /** Default: `keep-all`. */
@@ -48,15 +48,20 @@ interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFr
   readonly rpc: NodeRpc
   readonly server: RedisServer
   readonly isDataMember: boolean
-  /** Its member's replica is in the main process. This one stays empty, and has no peers. Default: false. */
+  /**
+   * True in a role process. The member's replica is in the main process, so this one stays empty and has no peers. Default:
+   * false.
+   */
   readonly isRoleProcess?: boolean
-  /** An earlier run of this node has opened the replica. */
+  /** True if an earlier process of this node has opened the replica. */
   readonly hasOldLog: boolean
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
   readonly budget?: NodeBudget | undefined
-  /** Resolves with whether the replica opens frozen. Nothing is written before. */
+  /**
+   * Called before the replica opens, and so before anything is written. Resolves with whether it opens with its writes frozen.
+   */
   beforeOpening(): Promise<boolean>
   opened(data: RedisData): void
 }
@@ -65,11 +70,11 @@ interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFr
 const startMsMax = 2_000
 
 /**
- * This node's replica of the always-writable database. A node without an address for clients opens it on the first RPC. The
- * others count on it: without it, the GC watermark would not advance, and Paxos could lack a majority.
+ * This node's replica of the always-writable database. A node without an address for clients opens it on the first RPC. The other
+ * nodes need that: without this replica, the GC watermark would not advance, and Paxos could lack a majority.
  */
 export class LazyReplica {
-  /** Undefined until something has needed the replica. */
+  /** The promise of the open replica. Undefined until something has needed it. */
   opening: Promise<RedisData> | undefined
   data: RedisData | undefined
   readonly #options: LazyReplicaOptions
@@ -103,7 +108,8 @@ export class LazyReplica {
   async #handle(kind: number, bytes: Uint8Array): Promise<Uint8Array> {
     const request = kind === rpcKinds.placement ? readRequest(bytes) : undefined
     if (request === 'ping') {
-      // A node that does not respond is removed without a drain. That is right after a failed open, but not during a slow one.
+      // A ping fails if the replica has failed to open, so the node is removed without a drain. It succeeds while a slow open
+      // lasts.
       await Promise.race([this.opening, undefined])
       return writeDrainResponse(false)
     }
@@ -188,7 +194,10 @@ export function drain(rpc: NodeRpc, member: NodeId): ReturnType<typeof requestDr
   return requestDrain({ ask: rpc.call.bind(rpc) }, member)
 }
 
-/** For a node with data on its disk, until `handleRpcs`. Without a handler it would count as down, and be removed undrained. */
+/**
+ * Answers drain requests until `handleRpcs` is called, for a node with data on its disk. Without a handler the node would count
+ * as down, and be removed without a drain.
+ */
 export function deferDrain(rpc: NodeRpc, time: Time): void {
   const started = rpc.handleProvisionally(rpcKinds.placement, async (bytes): Promise<Uint8Array> => {
     const request = readRequest(bytes)

@@ -27,7 +27,7 @@ import {
 } from '../store/index.ts'
 import { WriteFence } from './write-fence.ts'
 
-/** How far the clocks of two nodes may differ. Others can take a lock so long after its expiry. */
+/** How far the clocks of two nodes may differ. Others can take a lock only this long after its expiry. */
 const clockErrorMsMax = 500
 /** A client gets an error when no majority has decided by then. */
 const paxosMsMax = 5_000
@@ -54,11 +54,11 @@ export interface RedisDataOptions
   readonly placement: StoredPlacement
   /** Whether this node is on the side of a network partition that must not serve clients. */
   readonly isCutOff?: (() => boolean) | undefined
-  /** It opens with its `WriteFence` closed. Default: false. */
+  /** True if the replica opens with its `WriteFence` closed. Default: false. */
   readonly isFrozen?: boolean
   /** Puts another store in front of those of a client. */
   readonly inFront?: (store: Store, executor: Executor) => Store
-  /** It serves the data when that is open. */
+  /** The server that serves the data once it is open. */
   readonly server: RedisServer
   readonly time: Time
   readonly logger: Logger
@@ -72,17 +72,20 @@ export interface RedisData {
   readonly antiEntropy: AntiEntropy
   readonly paxos: PaxosNode
   readonly fence: WriteFence
-  /** This node is new and has not copied the data yet. Its clients get `LOADING`. */
+  /** Whether this node is new and has not copied the data yet. Its clients get `LOADING`. */
   isLoading(): boolean
-  /** The removal of this node would lose acknowledged writes. */
+  /** Whether the removal of this node would lose acknowledged writes. */
   hasUnreplicatedWrites(): boolean
-  /** For operators, with the next steps. */
+  /** Returns messages for operators, each with its remedy. */
   problems(): readonly string[]
-  /** The same for what clients do. They say nothing about the health of the node. */
+  /** Returns messages for operators about what clients do. They say nothing about the health of the node. */
   warnings(): readonly string[]
   /** Handles an RPC of one of `redisRpcKinds`. Its errors are QuorateErrors. */
   handle(bytes: Uint8Array): Promise<Uint8Array>
-  /** After a conversion: ends the replication for good, and drops the data. Resolves with whether this call has dropped any. */
+  /**
+   * Ends the replication for good and drops the data, after a conversion to the consistent mode. Resolves with whether this call
+   * has dropped any.
+   */
   retire(): Promise<boolean>
   stop(): void
 }
@@ -250,7 +253,7 @@ function backendOf(
   }
 }
 
-/** The store, whose changes count as durable only when the wait is over. */
+/** Returns a view of the store whose changes count as durable only when the commit wait is over. */
 function withCommitWait(store: LocalStore, wait: CommitWait): Backend['storage'] {
   return {
     hold: () => store.hold(),

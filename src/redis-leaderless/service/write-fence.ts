@@ -19,7 +19,10 @@ export const frozenReply: Reply = {
 const keysPerTurn = 10_000
 const turnMsMax = 5
 
-/** The part of this replica in a conversion to the consistent mode. All writes of clients pass it, also forwarded ones. */
+/**
+ * Stops the writes to this replica during a conversion to the consistent mode. All writes of clients pass it, also forwarded
+ * ones.
+ */
 export class WriteFence {
   readonly #options: WriteFenceOptions
   #isFrozen: boolean
@@ -32,7 +35,9 @@ export class WriteFence {
     this.#isFrozen = options.isFrozen === true
   }
 
-  /** Call it for each request that runs on the replica. */
+  /**
+   * Returns the error for a write while the replica is frozen. Call it for each request, because it also notes uses of versions.
+   */
   refusalOf({ command }: Request): Reply | undefined {
     this.#hasWrittenVersion ||= command.name === 'VSET' || command.name === 'VDEL'
     return this.#isFrozen && command.access === 'write' ? frozenReply : undefined
@@ -46,7 +51,7 @@ export class WriteFence {
     return reply
   }
 
-  /** Resolves when no write of a client runs here any more. */
+  /** Refuses new writes of clients, and resolves when none runs here any more. */
   async freeze(): Promise<void> {
     const { store } = this.#options
     // A transaction must not fail halfway.
@@ -60,7 +65,8 @@ export class WriteFence {
   }
 
   /**
-   * A chosen proposal is acknowledged even if its commit fails, so only the acceptors may have it. Error: `cluster-unhealthy`.
+   * Commits the open Paxos proposals. A chosen proposal is acknowledged even if its commit fails, so the acceptors may have a
+   * write that the data lacks. Error: `cluster-unhealthy`.
    */
   async settle(): Promise<void> {
     if (await this.#options.paxos.finishOpen()) return
@@ -81,7 +87,7 @@ export class WriteFence {
     let count = 0
     for (const key of store.data.unpackedKeys()) {
       const { values } = key.register('string', '')
-      // Any other write replaces the earlier ones of its actor.
+      // Only VSET leaves two values of one actor: any other write replaces the earlier ones of its actor.
       if (values.length > 1 && new Set(values.map(({ actor }) => actor)).size < values.length) return true
       if (++count % keysPerTurn === 0) await time.yieldTurn()
     }
