@@ -23,16 +23,16 @@ import {
 import type { LocalStore } from './local-store.ts'
 
 export interface Quorums {
-  /** The replicas that have a write durably before its reply. */
+  /** How many replicas must have a write durably before its reply. */
   readonly writes: Quorum
-  /** The replicas that are read before a command runs. */
+  /** How many replicas are read before a command runs. */
   readonly reads: Quorum
 }
 
 export interface CoordinatorOptions {
   readonly store: Pick<LocalStore, 'lastWrite'>
   readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForBacklog' | 'waitForQuorum'>
-  /** The local one, without notifications: a dry run adds its own. */
+  /** The local database, without notifications: a dry run adds its own. */
   readonly database: Database
   readonly cas: CasRequests
   readonly paxos: Pick<PaxosNode, 'finishEarlierRounds'>
@@ -40,7 +40,7 @@ export interface CoordinatorOptions {
   /** The error for a write, while the clock of this node is out of bounds. */
   readonly clockRefusal: () => Reply | undefined
   readonly quorums: Quorums
-  /** This node is being drained, and may be removed at any moment. */
+  /** Whether this node is being drained, and may be removed at any moment. */
   readonly isLeaving: () => boolean
 }
 
@@ -98,7 +98,10 @@ export class Coordinator implements Store {
     return this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
   }
 
-  /** A batch that a larger cluster might decide by Paxos must not overtake the rounds that such a cluster has left open. */
+  /**
+   * Runs a batch on a node without peers. If a larger cluster might have decided the batch by Paxos, it first waits for the
+   * rounds that such a cluster has left open.
+   */
   #runAlone(batch: Batch): Replies {
     const { cas, paxos } = this.#options
     const isConditional = cas.needsTrial(batch) || batch.requests.some((request) => request.isConditional)
@@ -190,7 +193,10 @@ export class Coordinator implements Store {
       .then((isMerged) => (isMerged ? turns.run(() => steps) : [tooFewForRead]))
   }
 
-  /** All keys of a batch have the same replicas. A batch without keys can write to any slot. */
+  /**
+   * Runs the execution, and waits for the write quorum if it has written. `key` stands for all keys of the batch, which have the
+   * same replicas. A batch without keys can write to any slot.
+   */
   *#replicate(key: string | undefined, execution: Steps<Replies>): Steps<Replies> {
     const { store } = this.#options
     const before = store.lastWrite
@@ -209,7 +215,9 @@ export class Coordinator implements Store {
     return Promise.all([replies, replicated]).then(([ready, isMet]) => (isMet ? ready : [tooFewForWrite]))
   }
 
-  /** A write that only a draining node has would be lost with it. */
+  /**
+   * Returns the write quorum. It is at least 2 on a draining node, because a write that only this node has would be lost with it.
+   */
   #writeQuorum(): Quorum {
     const { quorums, isLeaving } = this.#options
     return isLeaving() && this.#isOne(quorums.writes) ? 2 : quorums.writes

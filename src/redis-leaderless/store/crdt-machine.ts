@@ -35,7 +35,9 @@ interface CrdtMachineParts {
   readonly acceptors: SlotAcceptors
   readonly writer: Writer
   readonly placed: { placement: Placement }
-  /** The result tells whether all changes before this call are durable. Errors of the result: `disk-full`. */
+  /**
+   * Returns a function that tells whether all changes before this call are durable by now. That function can throw `disk-full`.
+   */
   readonly followLog: () => () => boolean
 }
 
@@ -98,7 +100,9 @@ export class CrdtMachine implements StateMachine<void> {
     if (run !== this.#run) this.#merge(reader)
   }
 
-  /** The log of earlier processes is applied. An entry that still lacks parts was never acknowledged. */
+  /**
+   * Call it when the log of earlier processes is applied. It drops an entry that still lacks parts, which was never acknowledged.
+   */
   endReplay(): void {
     this.#parts.clear()
   }
@@ -133,7 +137,7 @@ export class CrdtMachine implements StateMachine<void> {
       appliedIndex,
       appliedTerm,
       next: () => {
-        // It would replace log entries whose changes are not in the data yet.
+        // The snapshot would replace log entries whose changes are not in the data yet.
         if (lacksParts) throw new QuorateError('no-leader', 'an entry in several parts is being replayed')
         if (isFirst) {
           isFirst = false
@@ -165,7 +169,8 @@ export class CrdtMachine implements StateMachine<void> {
         return chunk.size === 0 ? undefined : chunk.copy()
       },
       givesChunks: true,
-      // The chunks can have a part of a change: a renamed key under neither of its names. Only the log has the rest.
+      // The chunks can hold half of a change, such as a renamed key under neither name. The snapshot counts once the log has the
+      // rest.
       isLogged: () => {
         isDurable ??= this.#followLog()
         return isDurable()
@@ -207,7 +212,7 @@ export class CrdtMachine implements StateMachine<void> {
       if (reader.peek() === placementMark) {
         reader.u8()
         const placement = decodePlacement(reader.sized())
-        // The snapshot can be newer than this entry.
+        // Only a later version counts, because the snapshot can be newer than this entry.
         if (placement.version > this.#placed.placement.version) this.#placed.placement = placement
         continue
       }
@@ -218,7 +223,10 @@ export class CrdtMachine implements StateMachine<void> {
     }
   }
 
-  /** A committed value is not merged again: it may have been deleted since, and its tombstone collected. */
+  /**
+   * Replays a Paxos request or the member's state. A committed value is not merged again: it may have been deleted since, and its
+   * tombstone collected.
+   */
   #readPaxosRequest(reader: ByteReader): void {
     reader.u8()
     if (reader.peek() !== stateMark) {

@@ -42,9 +42,9 @@ export interface LocalStoreOptions {
   readonly node: Pick<QuorateNode<unknown>, 'startGroup' | 'group'>
   readonly time: Time
   readonly logger: Logger
-  /** This node has peers, so anti-entropy will need digests. */
+  /** True if this node has peers, so that anti-entropy will need digests. */
   readonly hasOthers?: boolean
-  /** The node joined a running cluster. It may replace a lost one, so its acceptors must bootstrap before they vote. */
+  /** True if the node joined a running cluster. It may replace a lost one, so its acceptors must bootstrap before they vote. */
   readonly hasJoined?: boolean
   readonly budget?: NodeBudget | undefined
   /** A lower limit than the usual one for how far a peer's timestamp may be ahead. */
@@ -58,23 +58,26 @@ export interface LocalStoreOptions {
 /** The replication to the other nodes. */
 export type OtherReplicas = Pick<AntiEntropy, 'changed' | 'isAlone' | 'isSharded' | 'serves'>
 
-/** The next transaction begins a new entry. A transaction never spans two. */
+/** When an entry has this size, the next transaction begins a new one. A transaction never spans two entries. */
 const entryBytesMax = 1024 * 1024
-/** Group commit: an entry waits so long for more changes, or until it has so many. */
+/** Group commit: an entry waits up to `gatherMsMax` for more changes, or until it has `gatheredCountMax`. */
 const gatherMsMax = 1
 const gatheredCountMax = 128
-/** Backpressure begins when so many bytes wait for the disk. */
+/** Backpressure begins when this many bytes wait for the disk. */
 const waitingBytesMax = 16 * 1024 * 1024
-/** Entries are large: the 10,000 of group 0 could be gigabytes. So the size of the log decides when a snapshot replaces it. */
+/**
+ * The entry count for a snapshot is low, because the 10,000 entries of group 0 could be gigabytes here. The size of the log
+ * decides when a snapshot replaces it.
+ */
 const snapshotCount = 16
 const prefetchedCount = 32
 const startTimeoutMs = 60_000
-/** As many as `actorOf` gives. */
+/** The largest actor id, as for `actorOf`. */
 const actorsMax = 2 ** 31 - 1
 const proposeTimeoutMs = 5_000
 const heldLookMs = 50
 const retryMs = 500
-/** After so many attempts on a full disk, clients stop waiting for it. */
+/** After this many attempts on a full disk, clients stop waiting for it. */
 const attemptsBeforeStall = 5
 const attemptsPerWarning = 20
 /** The most that a peer's timestamp may be ahead of this clock. The last write wins, so a wrong clock loses writes. */
@@ -94,19 +97,19 @@ export class LocalStore implements LocalReplica {
   lastWrite: Timestamp = 0
   durableMark: Timestamp = 0
   isDiskFull = false
-  /** The disk has been full for a while. No request that begins now shows a change that is not durable. */
+  /** True when the disk has been full for a while. A request that would show a change that is not durable is then refused. */
   isStalled = false
   placement: Placement = everywhere
-  /** Each gets every update that changes the data from now on. They must not run requests. */
+  /** Callbacks that get every update that changes the data. They must not run requests. */
   readonly followers: Set<(update: Update) => void> = new Set()
-  /** Each gets the updates that this node must replicate, with the clock before their transaction. */
+  /** Callbacks that get the updates that this node must replicate, with the clock before their transaction. */
   readonly recorders: Set<(update: Update, before: Timestamp) => void> = new Set()
   readonly #writer: Writer
   readonly #time: Time
   readonly #logger: Logger
   readonly #keyspace: CrdtKeyspace
   readonly #sweeper: Sweeper
-  /** `#begin` sets its fields, because V8 is slow with getters in object literals. */
+  /** The keyspace's view of this store. `#begin` sets its fields, because V8 is slow with getters in object literals. */
   readonly #owner: KeyspaceOwner & { nowMs: number; isOnlyWriter: boolean }
   /** No write leaves this node before it is durable, so after a crash the clock can continue from the stored timestamps. */
   readonly #clock: HybridClock
@@ -120,18 +123,18 @@ export class LocalStore implements LocalReplica {
   #spareEntry: LogEntry | undefined
   /** The mark in the header of the last entry. */
   #lastMark: Timestamp = 0
-  /** The callbacks of the next entries, and of those that are being written. */
+  /** The callbacks of `whenDurable` for the next entries. `#written` has those for the entries that are being written. */
   #waiting: (() => void)[] = []
   #written: (() => void)[] = []
   /** The nesting depth of the open transactions. */
   #depth = 0
-  /** The bytes that they have added to the last entry. */
+  /** The bytes that the open transactions have added to the last entry. */
   #openBytes = 0
-  /** The clock before the outermost of them. */
+  /** The clock before the outermost open transaction. */
   #openedAfter: Timestamp = 0
   /** Resolves when the transaction of `hold` has ended. */
   #held: Promise<void> | undefined
-  /** The disk was full when the transaction began. It must not fail halfway. */
+  /** True if the disk was full when the transaction began. It is decided once, because a transaction must not fail halfway. */
   #refusesWrites = false
   #keyChanged: (key: string) => void = () => undefined
   #stalled: () => void = () => undefined
@@ -154,7 +157,7 @@ export class LocalStore implements LocalReplica {
       limits: { commandBytesMax: commandBytesLimit, snapshotCount },
       failed,
     })
-    // The end of the log is applied when this node leads its group.
+    // The barrier passes when this node leads its group, and so has applied its whole log.
     await store.#group.readBarrier({ timeoutMs: startTimeoutMs })
     machine?.endReplay()
     // WAIT also covers the writes from before the restart.
@@ -177,7 +180,7 @@ export class LocalStore implements LocalReplica {
       })
     }
     return () => {
-      // A snapshot that waits could hold the space that the log needs.
+      // A snapshot fails instead of waiting on a full disk, because it could hold the space that the log needs.
       if (!isDurable && this.isDiskFull)
         throw new QuorateError('disk-full', 'the log lacks changes that the snapshot has')
       return isDurable
@@ -227,12 +230,15 @@ export class LocalStore implements LocalReplica {
     this.#others = others
   }
 
-  /** This is the only replica. */
+  /** Whether this is the only replica. */
   get isAlone(): boolean {
     return this.#others === undefined || this.#others.isAlone
   }
 
-  /** With `noTime`, timestamps count on from the last one, and no key expires. */
+  /**
+   * Returns the wall clock, or `noTime` if timestamps cannot represent it. They then count on from the last one, and no key
+   * expires.
+   */
   #wallMs(): number {
     const wallMs = this.#time.wallMs()
     return wallMs < wallMsEnd ? wallMs : noTime
@@ -260,8 +266,8 @@ export class LocalStore implements LocalReplica {
   }
 
   /**
-   * The commit of a proposal may never come, because its proposer is gone. When the data has all of it, it counts as committed.
-   * Otherwise a later attempt could restore a deleted value after its tombstone was garbage-collected.
+   * Commits the slot's accepted proposal if the data has all of its updates. The commit itself may never come, because the
+   * proposer may be gone. A later attempt could then restore a deleted value after its tombstone was garbage-collected.
    */
   #commitKnown(slot: number): void {
     const { last, isCommitted } = this.acceptors.of(slot)
@@ -304,7 +310,8 @@ export class LocalStore implements LocalReplica {
     const updates = request.kind === 'commit' ? request.proposal.value : []
     // Merge first: a proposal may count as committed only when the data has it, also if the merge throws.
     this.#merge(updates)
-    // The proposer may fail before all replicas have them, and the GC watermark must not pass a tombstone that is only here.
+    // This node replicates the updates too: the proposer may fail before all replicas have them, and the GC watermark must not
+    // pass a tombstone that is only here.
     this.send(updates)
     return this.#handle(request)
   }
@@ -407,7 +414,7 @@ export class LocalStore implements LocalReplica {
     try {
       return this.#keyspace.journal.transact(run)
     } catch (error) {
-      // No replica will acknowledge a write that was undone.
+      // `lastWrite` is reset, because no replica will acknowledge a write that was undone.
       this.lastWrite = lastWrite
       throw error
     } finally {
@@ -416,8 +423,8 @@ export class LocalStore implements LocalReplica {
   }
 
   /**
-   * Opens a transaction that lasts over several turns, and returns what ends it. Nothing becomes durable until then. It cannot be
-   * undone, and the caller must keep other clients out.
+   * Opens a transaction that lasts over several turns, and returns the function that ends it. Nothing becomes durable until then.
+   * It cannot be undone, and the caller must keep other clients out.
    */
   hold(): () => void {
     assert(this.#depth === 0, 'no other transaction is open')
@@ -431,7 +438,7 @@ export class LocalStore implements LocalReplica {
     }
   }
 
-  /** The transaction of `hold` is open, so the data may show only a part of it. */
+  /** Whether the transaction of `hold` is open, so that the data may show only a part of it. */
   get isHeld(): boolean {
     return this.#held !== undefined
   }
@@ -460,7 +467,10 @@ export class LocalStore implements LocalReplica {
     this.#stalled = stalled
   }
 
-  /** Requests drive the deletion of expired keys, so the store has no timer to stop. An idle node does not need the memory. */
+  /**
+   * Begins an outermost transaction, and sweeps expired keys if that is due. Requests drive the sweeps, so the store has no timer
+   * to stop, and an idle node does not need the memory.
+   */
   #begin(): void {
     this.#openedAfter = this.#clock.last
     this.#owner.nowMs = this.#wallMs()
@@ -469,11 +479,12 @@ export class LocalStore implements LocalReplica {
     if (!this.#sweeper.isDue || this.isDiskFull) return
     // While writes are refused, nothing else collects tombstones.
     this.#collectIfAlone()
-    // Another node may have extended a TTL while its clock was behind.
+    // In a cluster, keys are swept only well before the GC watermark: another node may have extended a TTL while its clock was
+    // behind.
     this.#sweeper.sweep(this.isAlone ? this.#owner.nowMs : wallTimeOf(this.data.watermark) - aheadMsMax)
   }
 
-  /** Most requests name their key first, and then a field if they have one. */
+  /** Prefetches the data of the requests. It guesses: most requests name their key first, and then a field if they have one. */
   prefetch(requests: readonly (readonly string[])[]): void {
     this.data.prefetch(requests.map((args) => ({ key: args[1] ?? '', field: args[2] ?? '' })))
   }
@@ -488,7 +499,7 @@ export class LocalStore implements LocalReplica {
     this.#sweeper.collectTombstonesBefore(watermark)
   }
 
-  /** Without peers, no replica can bring a deleted value back. */
+  /** Collects all tombstones if there are no peers, because no replica can bring a deleted value back then. */
   #collectIfAlone(): void {
     if (this.isAlone) this.collectTombstonesBefore(timestampAt(this.#wallMs()))
   }
@@ -498,12 +509,15 @@ export class LocalStore implements LocalReplica {
     return !this.#isWriting && this.#entries.length === 0
   }
 
-  /** Many changes wait for the disk. Short requests can make very long strings, so more of them could fill the memory. */
+  /**
+   * Whether so many changes wait for the disk that requests should wait. Short requests can make very long strings, so more of
+   * them could fill the memory.
+   */
   get isDiskBehind(): boolean {
     return this.#waitingBytes >= waitingBytesMax && !this.isStalled
   }
 
-  /** Calls back when all changes so far are durable. Never, if the store ends before. */
+  /** Calls back when all changes so far are durable. It never calls back if the store ends before. */
   whenDurable(callback: () => void): void {
     assert(!this.isDurable, 'there is something to wait for')
     const list = this.#entries.length > 0 ? this.#waiting : this.#written
@@ -542,7 +556,7 @@ export class LocalStore implements LocalReplica {
 
   async #write(): Promise<void> {
     this.#isWriting = true
-    // The rest of this request belongs into the entry.
+    // The pause lets the rest of the current request join the entry.
     await this.#time.yieldTurn()
     for (let hasMore = true; hasMore;) {
       await this.#gather()
@@ -561,7 +575,7 @@ export class LocalStore implements LocalReplica {
       const mark = this.#lastMark
       for (const entry of entries) {
         for (const part of entry.commands(this.run)) if (!(await this.#propose(part))) return
-        // The log has made its own copy.
+        // The entry's buffer can be reused, because the log has made its own copy.
         if (entry.size < entryBytesMax) this.#spareEntry = entry
       }
       this.durableMark = mark
@@ -570,15 +584,15 @@ export class LocalStore implements LocalReplica {
       const written = this.#written
       this.#written = []
       hasMore = this.#entries.length > 0
-      // One of these calls may run the next request.
+      // `#isWriting` is set first, because a callback may run the next request.
       this.#isWriting = hasMore
       for (const callback of written) callback()
     }
   }
 
   /**
-   * Lets more changes join few others, until a turn brings none. A durable write costs as much CPU time as dozens of
-   * requests, and clients send their next request as soon as they have a reply.
+   * Waits briefly for more changes while the entry has few, until a turn brings none. A durable write costs as much CPU time as
+   * dozens of requests, and clients send their next request as soon as they have a reply.
    */
   async #gather(): Promise<void> {
     const untilMs = this.#time.monotonicMs() + gatherMsMax

@@ -9,7 +9,7 @@ import { type Update, writeUpdate } from '../../redis/crdt/index.ts'
 import { commandBytesLimit } from '../../replication/groups/index.ts'
 
 export const partVersion = 2
-/** Small enough that its checksum and copies do not hold up the event loop. */
+/** A part of this size is small enough that its checksum and copies do not hold up the event loop. */
 const partBytes = 1024 * 1024
 /** The largest overhead of a part, or of an update with one value. */
 const overheadBytesMax = 64
@@ -23,19 +23,19 @@ export class LogEntry {
   #pieces: (Uint8Array | Update)[] = []
   #piecesBytes = 0
 
-  /** In bytes, or a little more. */
+  /** An upper estimate of the entry's size in bytes. */
   get size(): number {
     return this.#piecesBytes + this.#writer.size
   }
 
-  /** Empties it, and keeps its memory. */
+  /** Empties the entry, and keeps its memory. */
   reset(): void {
     this.#writer.reset()
     this.#pieces = []
     this.#piecesBytes = 0
   }
 
-  /** `content` is an update, or writes something else. */
+  /** Appends an update, or whatever the function `content` writes. */
   add(content: Update | ((writer: ByteWriter) => void)): void {
     if (this.#writer.size >= partBytes) this.#cut()
     if (typeof content === 'function') content(this.#writer)
@@ -62,7 +62,7 @@ export class LogEntry {
     this.#writer.reset()
   }
 
-  /** The commands for the log: the entry itself if it fits. `run` is the id of this process. */
+  /** Yields the commands for the log: the entry itself if it fits, and otherwise its parts. `run` is the id of this process. */
   *commands(run: number): Iterable<Uint8Array> {
     if (this.size <= commandBytesLimit) {
       yield this.#pieces.length === 0 ? this.#writer.view() : concatBytes([...this.#bytes()])
@@ -117,7 +117,10 @@ export class EntryParts {
     return this.#parts.length === 0
   }
 
-  /** The entry, if this part completes it. Parts of `ownRun` are skipped: this process has their changes in memory. */
+  /**
+   * Adds a part, and returns the entry if that completes it. Parts of `ownRun` are skipped: this process has their changes in
+   * memory.
+   */
   add(part: Uint8Array, ownRun: number): Uint8Array | undefined {
     const reader = new ByteReader(part.subarray(1))
     const [run, index, isLast] = [reader.u53(), reader.varint(), reader.u8() === 1]

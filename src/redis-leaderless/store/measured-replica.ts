@@ -12,7 +12,10 @@ interface Replica {
   readonly isDiskFull: boolean
 }
 
-/** Walks round the slots. Keys are in them by hash, so it meets them in an order that has nothing to do with their use. */
+/**
+ * A cursor that circles through the slots to sample keys. Keys are in slots by hash, so its order has nothing to do with their
+ * use.
+ */
 interface Hand {
   slot: number
   pages: Iterator<readonly string[]>

@@ -7,9 +7,9 @@ import type { CrdtMap } from '../../redis/crdt/index.ts'
 const sweepMs = 1_000
 const sweepSoonMs = 2
 const sweptCountMax = 200
-/** A sweep is followed by a pause that is so many times as long. */
+/** A sweep is followed by a pause of at least this many times its duration. */
 const sweepRests = 10
-/** Tombstones that are garbage-collected in one turn. */
+/** The most tombstones that are garbage-collected in one turn. */
 const collectedCountMax = 2_000
 
 /** Frees the memory of expired keys and of tombstones, a little at a time. */
@@ -28,7 +28,7 @@ export class Sweeper {
     this.#time = time
   }
 
-  /** A clock that was set back must not stop the sweeps. */
+  /** Whether the next sweep is due. The distance is absolute, so that a clock that was set back does not stop the sweeps. */
   get isDue(): boolean {
     return Math.abs(this.#keyspace.nowMs - this.#sweptMs) >= this.#sweepMs
   }
@@ -38,7 +38,7 @@ export class Sweeper {
     this.#sweptMs = this.#keyspace.nowMs
     const beganMs = this.#time.monotonicMs()
     const isAll = this.#keyspace.expireSome(watermarkMs, sweptCountMax)
-    // A sweep scans whole slots, and all keys can be in one.
+    // The pause grows with the duration, because a sweep scans whole slots, and all keys can be in one.
     const restMs = sweepRests * (this.#time.monotonicMs() - beganMs)
     this.#sweepMs = Math.max(isAll ? sweepMs : sweepSoonMs, restMs)
   }

@@ -1,11 +1,11 @@
 import { StringSet } from '../../base/util/index.ts'
 
-/** Beyond so many changes, every key counts as unsaved. */
+/** Beyond this many changes, every key counts as unsaved. */
 const countMax = 100_000
 
 /** The keys with changes that are not durable. Adding one is cheap, and lookups happen only while the disk is full. */
 export class UnsavedKeys {
-  /** The keys of the entries that are being written, and of later ones. */
+  /** The keys of the entries that are being written. `#waiting` has those of later entries. */
   #written: string[] = []
   #waiting: string[] = []
   #all: StringSet | undefined
@@ -15,7 +15,7 @@ export class UnsavedKeys {
     this.#all = undefined
   }
 
-  /** The changes so far go to the disk. Call `saved` when they are there. */
+  /** Notes that the changes so far are being written. Call `saved` when they are durable. */
   writing(): void {
     this.#written = this.#waiting
     this.#waiting = []
@@ -26,7 +26,7 @@ export class UnsavedKeys {
     this.#all = undefined
   }
 
-  /** `keys` is undefined for a request that can read any key. */
+  /** Whether one of the keys may have a change that is not durable. `keys` is undefined for a request that can read any key. */
   hasAny(keys: readonly string[] | undefined): boolean {
     if (keys === undefined || this.#written.length >= countMax || this.#waiting.length >= countMax)
       return true

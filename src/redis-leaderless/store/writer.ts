@@ -7,8 +7,8 @@ export class Writer implements WriterIdentity {
   actor: Actor
   startedAt: Timestamp = 0
   /**
-   * The next write is hinted: this node does not serve its slot. It may have dropped its own increments there, and new ones of
-   * the same actor would replace them.
+   * True if the next write is hinted: this node does not serve its slot. The write then uses a separate actor, because the node
+   * may have dropped its own increments in that slot, and new ones of the same actor would replace them.
    */
   isHinted = false
   #own: Actor
@@ -30,7 +30,7 @@ export class Writer implements WriterIdentity {
     return this.#hintActor
   }
 
-  /** The hinted writes were dropped, so the next one needs a new actor id. */
+  /** Call it when hinted writes were dropped. The next one then gets a new actor id. */
   dropHintActor(): void {
     this.#hintActor = undefined
   }
