@@ -11,28 +11,37 @@ export interface OffsetRange {
   readonly end: number
 }
 
-/** The name and the input of a batch job. Without a range, it reads all that its topics have at its first start. */
+/** The name and the input of a batch job. Without a range, the job reads all that its topics have at its first start. */
 export interface BatchInput {
-  /** Workers with one name share a job, and its output is published once. With `until`, the default is the time range. */
+  /**
+   * The name of the job. Workers with the same name share it, and its output is published once. With `until`, the default is the
+   * time range.
+   */
   readonly job?: string | undefined
-  /** Only records with a timestamp from this time on. Tables are read from their start. A number is milliseconds since 1970. */
+  /**
+   * The job reads only records with a timestamp from this time on, but tables from their start. A number is milliseconds since
+   * 1970.
+   */
   readonly from?: Date | number | undefined
-  /** Only records with an earlier timestamp, except in tables with a `time` of their own. It must not be in the future. */
+  /**
+   * The job reads only records with an earlier timestamp, except in tables with a `time` of their own. It must not be in the
+   * future.
+   */
   readonly until?: Date | number | undefined
-  /** You know that no deleted record is in the range. Otherwise a job fails unless it finds that out itself. */
+  /** Asserts that all deleted records are older than `from`. Otherwise the job fails if it cannot prove that itself. */
   readonly deletedAreOlder?: boolean | undefined
   /** Of a topic that is named here, only these ranges are read. */
   readonly offsets?: readonly OffsetRange[] | undefined
   /** By source topic, a prefix of keys. The job reads these keys and their values instead of the topic. */
   readonly keys?: Readonly<Record<string, string>> | undefined
-  /** Of the keys. Default: the current one at the first start. */
+  /** The revision at which `keys` are read. Default: the current one at the first start. */
   readonly revision?: number | undefined
 }
 
 export interface BatchProgress {
   readonly job: string
   readonly phase: 'preparing' | 'running' | 'publishing'
-  /** Of the input, as committed by all workers. Markers of transactions and filtered records have offsets, too. */
+  /** The offsets of the input that all workers have committed. Transaction markers and filtered records have offsets, too. */
   readonly offsetsRead: number
   readonly offsetCount: number
   readonly tasksFinished: number
@@ -44,7 +53,7 @@ export interface BatchResult {
   /** The number of records that each output topic has got. */
   readonly outputs: Readonly<Record<string, number>>
   readonly publishedAtMs: number
-  /** The job had ended before this call, which has added nothing. */
+  /** True if the job had been published before this call, which has added nothing. */
   readonly wasPublished: boolean
 }
 
@@ -54,7 +63,7 @@ export interface JobSettings extends Omit<WorkerSettings, 'plan' | 'stores' | 'b
   readonly deletedAreOlder?: boolean | undefined
   /** Compiles the program. `name` is the prefix of its internal topics. */
   planOf(name?: string): Plan
-  /** Undefined for a client of brokers. */
+  /** The keys of the cluster. Undefined for a client that is connected only to Kafka brokers. */
   readonly keyStore: Pick<KeyStore, 'list'> | undefined
   openStores(name: string): Promise<StateStores>
   removeStores(name: string): Promise<void>

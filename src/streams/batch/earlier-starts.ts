@@ -2,10 +2,13 @@ import type { OffsetRange } from './contract.ts'
 
 /** The offsets that a job has found for its request. */
 export interface JobInput {
-  /** Of all partitions of the source topics. */
+  /** The offsets to read in each partition of the source topics. */
   readonly ranges: readonly OffsetRange[]
   readonly topicIds: Readonly<Record<string, string>>
-  /** The topics whose ranges begin where the records of the job's `from` do. Entries of 0.3.0 and earlier lack this. */
+  /**
+   * The topics whose ranges begin at the first record with a timestamp from the job's `from` on. Entries of 0.3.0 and earlier
+   * lack this.
+   */
   readonly topicsFromTime?: readonly string[] | undefined
 }
 
@@ -16,11 +19,11 @@ interface Start {
 }
 
 /**
- * Where the jobs of a program have begun to read. That shows the age of records after their deletion, so a nightly job goes on
- * when the retention has emptied a quiet partition.
+ * Records where the jobs of a program have begun to read. That shows the age of records even after their deletion, so a nightly
+ * job still runs when retention has emptied a quiet partition.
  */
 export class EarlierStarts {
-  /** By topic id and partition. */
+  /** The starts, by topic id and partition. */
   readonly #starts = new Map<string, Start[]>()
 
   add(fromMs: number, { ranges, topicIds, topicsFromTime = [] }: JobInput): void {

@@ -12,9 +12,9 @@ import { Turn } from './turn.ts'
 
 const pollMs = 250
 const retryMs = 1_000
-/** Brokers learn of a new topic one after the other. */
+/** A missing topic is tolerated for this long, because brokers learn of a new topic one after the other. */
 const missingMsMax = 5_000
-/** Without brokers, a worker that stops could not leave its groups or abort its transaction. */
+/** The longest wait for a worker to stop. Without brokers, it could never leave its groups or abort its transaction. */
 const stopMsMax = 10_000
 const cancelAttemptsMax = 10
 
@@ -31,7 +31,8 @@ export function runJob(settings: JobSettings, request: Request): Promise<BatchRe
     try {
       if (!wasPublished) await new Participant(settings, { steps, client, run }).work(signal)
     } catch (error) {
-      // After the end, other workers delete the topics. This one may have created some again.
+      // An error after the end of the run is ignored: other workers delete the topics then. The clean-up below still runs,
+      // because this worker may have created some of them again.
       await steps.journal.read('stable').catch(() => undefined)
       if (!hasEnded(run)) throw error
     }
@@ -43,7 +44,7 @@ export function runJob(settings: JobSettings, request: Request): Promise<BatchRe
   })
 }
 
-/** Discards a job that is not published, and ends its workers. False: there is no such job. */
+/** Discards a job that is not published, and ends its workers. Returns false if there is no such job, or it is published. */
 export function cancelJob(settings: JobSettings): Promise<boolean> {
   return withSteps(settings, async (steps) => {
     const run = await steps.find()
@@ -57,7 +58,7 @@ export function cancelJob(settings: JobSettings): Promise<boolean> {
   })
 }
 
-/** `signal` is aborted by that of the user, and when the link closes. */
+/** Runs `work` with a client of its own. Its `signal` is aborted by the user's signal, and when the link closes. */
 async function withSteps<Result>(
   settings: JobSettings,
   work: (steps: Steps, client: KafkaClient, signal: AbortSignal) => Promise<Result>,
@@ -108,7 +109,7 @@ class Participant {
   readonly #steps: Steps
   readonly #client: KafkaClient
   readonly #run: Run
-  /** Undefined while this worker stands aside. */
+  /** This worker's part in the election. Undefined while it has left the job to faster workers. */
   #turn: Turn | undefined
   #working:
     | { readonly worker: ProgramWorker; readonly ranges: readonly OffsetRange[]; readonly pace: Pace }
@@ -174,7 +175,8 @@ class Participant {
     const [steps, run, client] = [this.#steps, this.#run, this.#client]
     const topicOf = (topic: string): string => steps.topicOf(run, topic)
     await checkTopicIds(client, run.opened)
-    // The worker would create a staged topic that somebody has deleted, and the job would publish a part of its output.
+    // This fails if a staged topic was deleted. The worker would create it again, and the job would publish only part of its
+    // output.
     await wholeTopics(client, steps.plan.outputs.map(topicOf))
     const keyTopics = run.opened.request.keys.map(({ topic }) => topicOf(topic))
     const ranges = [...run.opened.ranges, ...(await wholeTopics(client, keyTopics))]
@@ -252,7 +254,7 @@ class Participant {
     })
   }
 
-  /** Of the sources among these tasks. */
+  /** Returns how many offsets the source tasks among these have read, and how many they have left. */
   #offsetsOf(tasks: readonly TaskStatus[]): Pick<Share, 'offsetsRead' | 'offsetsLeft'> {
     let [offsetsRead, offsetsLeft] = [0, 0]
     for (const task of tasks) {
@@ -265,7 +267,7 @@ class Participant {
   }
 }
 
-/** Another worker may have fenced this one. */
+/** Whether a step may be repeated after this error. `session-expired` only means that another worker has fenced this one. */
 function canRetry(error: unknown): boolean {
   return isPassing(error) || isQuorateError(error, 'session-expired')
 }

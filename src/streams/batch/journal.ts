@@ -22,15 +22,15 @@ export interface Reading extends Pick<ReadOptions, 'decompress'> {
   readonly signal: AbortSignal
 }
 
-/** The first one counts, and after its job was cancelled the next one. */
+/** The entry that begins a run. Only a job's first one counts, or the first one after the job was cancelled. */
 export interface Opened extends JobInput {
   readonly kind: 'opened'
-  /** Random. It is part of the names of all that is temporary. */
+  /** The random id of the run. It is part of the names of all its temporary topics, groups and stores. */
   readonly id: string
   readonly atMs: number
-  /** Of the plan. */
+  /** The signature of the plan. */
   readonly signature: string
-  /** Entries of earlier releases lack these two. */
+  /** The outline of the plan. Entries of earlier releases lack it and `outputs`. */
   readonly outline?: Outline | undefined
   readonly outputs?: readonly string[] | undefined
   readonly request: Request
@@ -56,15 +56,15 @@ export function hasEnded({ last }: Run): boolean {
   return last.kind === 'published' || last.kind === 'cancelled'
 }
 
-/** What the topic PROGRAM.batches says about one job. Its order decides for all workers alike. */
+/** What the topic PROGRAM.batches says about one job. The order of its records decides for all workers alike. */
 export class Journal {
   readonly topic: string
   readonly job: string
-  /** All but the last one are cancelled. */
+  /** The runs of the job, oldest first. All but the last one are cancelled. */
   readonly runs: Run[] = []
-  /** Of all jobs of the program. */
+  /** Where all jobs of the program have begun to read. */
   readonly earlierStarts: EarlierStarts = new EarlierStarts()
-  /** The topic begins with a record that is no entry, so it is the user's. */
+  /** True if the topic begins with a record that is no journal entry, and so belongs to the user. */
   isForeign = false
   readonly #reading: Reading
   #offset = 0
@@ -87,7 +87,7 @@ export class Journal {
     return { partition: 0, key: utf8Encode(this.job), value }
   }
 
-  /** Reads the entries that are stored by now. Only `all` waits for open transactions, which may hide some. */
+  /** Reads the entries that are stored by now. Open transactions may hide some: `all` waits for them, and `stable` does not. */
   async read(extent: 'all' | 'stable'): Promise<void> {
     const { client, decompress, signal } = this.#reading
     const position = { topic: this.topic, partition: 0, offset: this.#offset }

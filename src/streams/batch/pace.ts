@@ -1,10 +1,14 @@
-/** While another worker has nothing left to read, a wrong decision costs little. Before that, an election must not cause one. */
+/**
+ * A worker is a straggler if another one has been `slowerFactor` times as fast for `afterMs`. `atTail` applies once another
+ * worker has nothing left to read, when a wrong decision costs little. `before` is stricter, so that an election does not cause
+ * one.
+ */
 const atTail = { afterMs: 4_000, slowerFactor: 5 } as const
 const before = { afterMs: 12_000, slowerFactor: 10 } as const
 
 /** The source partitions of one worker. */
 export interface Share {
-  /** Changes with the partitions. Undefined while the worker restores state. */
+  /** A text that identifies the partitions. Undefined while the worker restores state. */
   readonly assignment: string | undefined
   readonly offsetsRead: number
   readonly offsetsLeft: number
@@ -13,7 +17,7 @@ export interface Share {
 interface Span {
   readonly first: Share
   readonly beganMs: number
-  /** Offsets per millisecond since then. It stays when all is read. */
+  /** The offsets per millisecond since `beganMs`. It keeps its last value when all is read. */
   rate: number
   isDone: boolean
 }
@@ -23,7 +27,7 @@ export class Pace {
   readonly #spans = new Map<string, Span>()
   #workerCountMax = 0
 
-  /** `shares` are by worker. Call it regularly. */
+  /** Whether the worker `me` should leave its partitions to the others. `shares` are by worker. Call it regularly. */
   isStraggler(me: string, shares: ReadonlyMap<string, Share>, nowMs: number): boolean {
     this.#workerCountMax = Math.max(this.#workerCountMax, shares.size)
     for (const [worker, share] of shares) this.#measure(worker, share, nowMs)

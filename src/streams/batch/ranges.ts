@@ -15,7 +15,7 @@ import { invalid, type Request } from './request.ts'
 
 /** What is known about the times of deleted records. Kafka's protocol does not tell them, nor why records were deleted. */
 export interface DeletedRecords {
-  /** The user says that all of them are older than the request. */
+  /** True if the user asserts that all deleted records are older than the request. */
   readonly areOlder: boolean
   readonly earlierStarts: EarlierStarts
 }
@@ -46,7 +46,7 @@ export async function findRanges(
       throw new QuorateError('topic-not-found', `topic ${wanted.topic} has no partition ${wanted.partition}`)
   const ends = await findOffsets(client, partitions, offsetAt.end)
   const starts = await findOffsets(client, partitions, fromMs ?? offsetAt.start)
-  // This is read last, or a deletion in between would look like a record from before the range.
+  // The first offsets are read last. Otherwise a deletion in between would look like a record from before the range.
   const firsts = await findOffsets(client, partitions, offsetAt.start)
   const topicIds = Object.fromEntries(topics.map(({ name, id }) => [name, id]))
   const topicsFromTime = new Set<string>()
@@ -79,8 +79,8 @@ export async function findRanges(
 }
 
 /**
- * Whether a record is in the range of time. A table needs its older rows. If it has event times of its own, it may also have been
- * loaded after the range, and still belong to it.
+ * Returns the test of whether a record is in the time range. A table also needs its rows from before the range. A table with
+ * event times of its own is not filtered at all: it may have been loaded after the range, and still belong to it.
  */
 export function timeFilter(plan: Plan, request: Request): Bounds['keeps'] {
   const { fromMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = request
@@ -104,7 +104,7 @@ export async function wholeTopics(client: KafkaClient, names: readonly string[])
   return partitions.map((place, i) => ({ ...place, start: 0, end: ends[i] ?? 0 }))
 }
 
-/** Error `invalid-argument`: the offsets of the job are those of another topic. */
+/** Throws `invalid-argument` if a source topic was deleted and created again, so that the job's offsets do not belong to it. */
 export async function checkTopicIds(client: KafkaClient, { topicIds }: Opened): Promise<void> {
   for (const { name, id } of await topicsNamed(client, Object.keys(topicIds)))
     if (topicIds[name] !== id) throw invalid(`${name} was deleted and created again; cancel the job`)

@@ -16,12 +16,13 @@ import { describeRequest, invalid, type Request } from './request.ts'
 import { copiedRecords, deliveryTo, keysAsRecords, type Part } from './transfers.ts'
 
 /**
- * The transaction of a dead worker holds up the readers of the output until another worker or its timeout aborts it. So it asks
- * for what the output should need, and only then for the most that brokers allow by default.
+ * The timeout of a step's transaction. That of a dead worker holds up the readers of the output until another worker or the
+ * timeout aborts it. So a step first asks for the time that its records should need, and only then for `max`, the most that
+ * brokers allow by default.
  */
 const transactionMs = { min: 60_000, perRecord: 0.1, max: 900_000 } as const
 const partitionsDefault = 8
-/** A group keeps a dead member for a session. */
+/** The clean-up waits up to `max` for a group to become empty, because a dead member stays until its session ends. */
 const cleanUpMs = { max: 30_000, poll: 100 } as const
 const lasting = {
   'cleanup.policy': 'delete',
@@ -34,7 +35,7 @@ const lasting = {
 /** The steps that change a job as a whole. Any worker can do each of them, and again after a failure. */
 export class Steps {
   readonly journal: Journal
-  /** With the program's own name. */
+  /** The plan under the program's own name, not that of a run. */
   readonly plan: Plan
   readonly #settings: JobSettings
   readonly #reading: Reading
@@ -47,7 +48,7 @@ export class Steps {
     this.#reading = reading
   }
 
-  /** The prefix of all that is temporary. It is also the name of the workers' group. */
+  /** Returns the prefix of a run's temporary topics, groups and stores. It is also the name of the workers' group. */
   nameOf({ opened }: Run): string {
     return `${this.plan.name}.batch-${opened.id}`
   }
@@ -61,7 +62,7 @@ export class Steps {
     return `${this.nameOf(run)}.turn`
   }
 
-  /** The topic that stands for an output, or for a source of keys. Others stand for themselves. */
+  /** Returns the staged topic that a run uses for an output or for a source of keys. Any other topic is returned as it is. */
   topicOf(run: Run, topic: string): string {
     const isKeys = run.opened.request.keys.some((each) => each.topic === topic)
     return isKeys || this.plan.outputs.includes(topic) ? this.#stagedTopicOf(run, topic) : topic
@@ -79,7 +80,10 @@ export class Steps {
     return this.journal.current
   }
 
-  /** Fixes the input, unless another worker has. Error `invalid-argument`: the job has another input or program. */
+  /**
+   * Returns the job's run, and first fixes its input unless another worker has. Error `invalid-argument`: the job has another
+   * input or program.
+   */
   async open(request: Request): Promise<Run> {
     const { journal, plan } = this
     let run = await this.find()
@@ -108,7 +112,7 @@ export class Steps {
     return run
   }
 
-  /** Creates the staged topics, and copies the keys into theirs. */
+  /** Creates the staged topics, and copies the input keys into their staged topics. */
   async prepare(run: Run): Promise<void> {
     const { id, request, revision, atMs } = run.opened
     const { keyStore, partitions = partitionsDefault, replicas } = this.#settings
@@ -159,7 +163,10 @@ export class Steps {
     })
   }
 
-  /** Removes what the runs that have ended have left. A failure is only a warning, and the next call tries again. */
+  /**
+   * Removes the groups, topics and stores of the runs that have ended. A failure is only a warning, and the next call tries
+   * again.
+   */
   async cleanUp(): Promise<void> {
     const { client } = this.#reading
     const { link, warn = link.warn, removeStores } = this.#settings
@@ -170,7 +177,7 @@ export class Steps {
         for (const topic of await client.topics())
           if (temporary.includes(topic.name)) await deleteTopic(client, topic.name).catch(unlessGone)
       }
-      // Workers leave their groups when they see the end, and should not lose their topics before.
+      // The groups go first: workers leave them when they see the end, and should not lose their topics before.
       for (const step of [
         () => Promise.all([name, this.turnGroupOf(run)].map((group) => this.#removeGroup(group))),
         removeTopics,
@@ -188,7 +195,10 @@ export class Steps {
     return `${this.nameOf(run)}.${topic}.staged`
   }
 
-  /** By the journal: the program may have changed since, and the user may have given a topic of theirs the same prefix. */
+  /**
+   * Returns a run's temporary topics. Their names come from the journal, because the program may have changed since, and not from
+   * a prefix, because the user may have a topic with the same one.
+   */
   #temporaryTopicsOf(run: Run): string[] {
     const { signature, request, outputs = [] } = run.opened
     // A worker that resumes the run stages the outputs of its own program.
@@ -230,7 +240,7 @@ export class Steps {
 
   /**
    * Commits records and the entry that follows them, unless the run has changed meanwhile. All steps of a run have one
-   * transactional id, so no other step can commit between the look at the journal and the end of this one.
+   * transactional id, so no other step can commit between the read of the journal and the end of this one.
    */
   async #commit(run: Run, recordCount: number, records: () => AsyncGenerator<Part, Entry>): Promise<void> {
     const { journal } = this

@@ -12,12 +12,12 @@ const partBytes = 2 * 1024 * 1024
 const pageKeys = { first: 16, max: 10_000 } as const
 const pageMsMax = 30_000
 
-/** The transaction sets the timeout. */
+/** Returns how records are sent to `topic`. The timeout is 0, because the transaction sets its own. */
 export function deliveryTo(topic: string): Delivery {
   return { topic, codec: compressionCodec.none, timeoutMs: 0 }
 }
 
-/** The keys with a prefix as records for `topic`. */
+/** Yields the keys with a prefix as records for `topic`. */
 export async function* keysAsRecords(
   store: KeyLister,
   { prefix, revision }: { readonly prefix: string; readonly revision: number | undefined },
@@ -35,7 +35,7 @@ export async function* keysAsRecords(
   }
 }
 
-/** The committed records of `ranges` for `topic`. Records with one key keep their order. */
+/** Yields the committed records of `ranges` as records for `topic`. Records with one key keep their order. */
 export async function* copiedRecords(
   { client, decompress, signal }: Reading,
   ranges: readonly OffsetRange[],

@@ -5,8 +5,9 @@ const heartbeatMs = 500
 const retryMs = 1_000
 
 /**
- * Chooses the worker that does the steps which only one can do. It is the member of a group that has the partition, and it keeps
- * that for as long as it lives. This only saves work: if two believe that it is their turn, one fences the other.
+ * Elects the worker that does the steps which only one should do. The elected worker is the member of a consumer group that is
+ * assigned its only partition, and it stays elected for as long as it lives. This only saves work: if two workers believe that
+ * they are elected, one fences the other.
  */
 export class Turn {
   isMine = false
