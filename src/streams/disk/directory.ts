@@ -8,16 +8,16 @@ import { openFolder } from './folder.ts'
 
 const directoryDefault = 'quorate.state'
 const workersMax = 1_000
-/** A worker would not trust such old state anyway. */
+/** The stores in a folder that is unused for this long are removed. A worker would not trust such old state anyway. */
 const abandonedMs = 12 * 3_600_000
 const storeSuffix = '.store'
-/** A folder in use is skipped at once. */
+/** The timing of a folder's lock. `waitMs` is 0, so that a folder in use is skipped at once. */
 const timing = { waitMs: 0, renewMs: 2_000, watchMs: 10_000 }
 
 export interface StoresOptions {
-  /** False: the state is in memory. Default: `quorate.state` in the working directory. */
+  /** The directory of the stores, or false to keep the state in memory. Default: `quorate.state` in the working directory. */
   readonly directory: string | false | undefined
-  /** Of the program or job. */
+  /** The name of the program or job. */
   readonly name: string
   readonly time: Time
 }
@@ -49,7 +49,7 @@ function folderOf(directory: string | undefined, name: string): string {
   return resolve(directory ?? directoryDefault, fileNameOf(name))
 }
 
-/** No name leads to another folder. */
+/** Escapes a name so that it cannot lead to another folder. */
 function fileNameOf(name: string): string {
   return encodeURIComponent(name).replace(/^\./, '%2E')
 }

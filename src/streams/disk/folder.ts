@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import type { Folder } from '../state/index.ts'
 
-/** Most reads fit into it. */
+/** The buffer for reads, which is large enough for most. */
 const scratch = new Uint8Array(64 * 1024)
 
-/** Errors, also of its calls: `disk-full`, `disk-failed`. */
+/** Opens the folder of a store, and creates it if needed. Errors, also of the folder's methods: `disk-full`, `disk-failed`. */
 export async function openFolder(path: string): Promise<Folder> {
   const fail = (cause: unknown): never => {
     const isFull = ['ENOSPC', 'EDQUOT'].includes((cause as NodeJS.ErrnoException).code ?? '')
