@@ -16,13 +16,13 @@ import { codecOf, keyOf, partitionOfRow, readRow, thaw } from '../task/index.ts'
 import { MemoryJob } from './memory-job.ts'
 
 const partitionCountMax = 1_000
-/** The times at which one `advance` stops for timers. A timer of a second can run for a day. */
+/** How often one `advance` may stop for timers. That lets a timer that repeats every second run for a day. */
 const stopsMax = 100_000
 
 export interface TestDriverOptions {
-  /** Where the clock begins. Default: now. */
+  /** The time at which the clock begins. Default: now. */
   readonly nowMs?: number | undefined
-  /** Of every topic. Default: 1. */
+  /** The number of partitions of every topic. Default: 1. */
   readonly partitions?: number | undefined
   /** Runs the program as a batch job, which `end` completes. */
   readonly batch?: boolean | undefined
@@ -30,7 +30,7 @@ export interface TestDriverOptions {
 
 export interface TestRecord<Value> {
   readonly key: string | undefined
-  /** Undefined for a tombstone. */
+  /** The decoded value, or undefined for a tombstone. */
   readonly value: Value
   readonly timeMs: number
   readonly headers: Readonly<Record<string, string | Uint8Array | undefined>>
@@ -39,7 +39,9 @@ export interface TestRecord<Value> {
 /** A call resolves when the program has done all that follows from it, and rejects with the error that would stop a worker. */
 export interface TestDriver {
   readonly nowMs: number
-  /** Encodes the value in the format of the source. Undefined is a tombstone, and bytes stay as they are. */
+  /**
+   * Publishes a value to a source topic, encoded in the source's format. Undefined is a tombstone, and bytes stay as they are.
+   */
   publish(topic: string, value: unknown, options?: RecordOptions): Promise<void>
   /** Moves the clock: partitions become idle, and timers of the clock fire, each at its time. */
   advance(durationMs: number): Promise<void>
@@ -154,7 +156,10 @@ class Driver implements TestDriver {
     })
   }
 
-  /** A program that has stopped stays before its record, as a worker would. */
+  /**
+   * Runs the job until it is idle. After an error, all tasks return to their last commits, so the program stays before the failed
+   * record, as a worker would.
+   */
   async #settle(): Promise<void> {
     try {
       await this.#job.settle()

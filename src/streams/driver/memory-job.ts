@@ -12,13 +12,13 @@ import {
   type Task,
 } from '../task/index.ts'
 
-/** A task with what a cluster would keep for it. */
+/** A task, with the state and offsets that a cluster would keep for it. */
 export interface Slot {
   readonly stage: Stage
   readonly partition: number
   readonly store: MemoryStore
   task: Task
-  /** The next record to feed. */
+  /** The offset of the next record to feed. */
   offset: number
   committedOffset: number
 }
@@ -64,7 +64,7 @@ export class MemoryJob {
     this.#topics.get(topic)?.push(record)
   }
 
-  /** Those of all partitions, in the order in which they were appended. */
+  /** Returns the records of all partitions of a topic, in the order in which they were appended. */
   recordsOf(topic: string): readonly KafkaRecord[] {
     return this.#topics.get(topic) ?? []
   }
@@ -73,14 +73,14 @@ export class MemoryJob {
     return this.#logOf(stage.topic, partition).length - offset
   }
 
-  /** Feeds the next record, which must exist, or else goes on with the last one. */
+  /** Continues the task's unfinished work if it has any. Otherwise feeds it the next record, which must exist. */
   feed(slot: Slot): Promise<unknown> | undefined {
     if (slot.task.hasRest) return this.advance(slot)
     const record = this.#logOf(slot.stage.topic, slot.partition)[slot.offset++]
     return slot.task.feed(present(record, 'an unread record'), this.nowMs)
   }
 
-  /** True: more is due. */
+  /** Does a part of the work that time has made due. Resolves with true if more is due. */
   advance(slot: Slot): Promise<boolean> {
     return slot.task.advance(this.nowMs, this.unreadCount(slot) === 0)
   }
