@@ -1,14 +1,14 @@
 // Decides whether a program can gain or lose operators and keep the state of the others.
 //
-// That state stays right if each stage that stays has the same operator and the same senders. So stages come and go only behind
-// them, or with sources of their own. A stage that stays merely gains or loses receivers.
+// That state stays right if each stage that stays has the same operator and the same senders. So stages come and go only
+// downstream of those that stay, or with sources of their own. A stage that stays merely gains or loses receivers.
 import { mixUpBetween, type Outline, type StageOutline, signsBetween } from './outline.ts'
 import { emitsChanges, type Plan } from './plan.ts'
 
-/** The names that operators get by their place in the text. */
+/** Matches the names that unnamed operators get from their place in the program's text. */
 const numbered = /^(?:count|sum|reduce|aggregate|table|process|join)-\d+$/
 
-/** One of the two is empty in a change that is allowed. */
+/** The stages that a program gains and loses. In an allowed change, one of the two lists is empty. */
 export interface StageChange {
   readonly added: Outline
   readonly removed: Outline
@@ -21,7 +21,7 @@ export function changeBetween(recorded: Outline, outline: Outline): StageChange 
   }
 }
 
-/** Says why the state of `recorded` does not fit the plan, whose outline is `outline`. Undefined: it fits. */
+/** Returns why the state of `recorded` does not fit the plan, whose outline is `outline`, or undefined if it fits. */
 export function obstacleToChange(recorded: Outline, outline: Outline, plan: Plan): string | undefined {
   const { added, removed } = changeBetween(recorded, outline)
   if (added.length > 0 && removed.length > 0) {
@@ -46,7 +46,10 @@ export function obstacleToChange(recorded: Outline, outline: Outline, plan: Plan
   return takenPlace(recorded, outline) ?? mixUpBetween(recorded, outline)
 }
 
-/** The stages of `outline`: those that stay in their recorded order, so senders keep their numbers, and then the new ones. */
+/**
+ * Returns the stages of `outline`: first those that stay, in their recorded order so that senders keep their numbers, then the
+ * new ones.
+ */
 export function carriedOver(recorded: Outline, outline: Outline): Outline {
   const { added } = changeBetween(recorded, outline)
   const kept = recorded.flatMap(({ name, receivers }) => {
@@ -58,7 +61,7 @@ export function carriedOver(recorded: Outline, outline: Outline): Outline {
   return [...kept, ...added]
 }
 
-/** The programs of one or two stages from which this one can have grown. Such a program may have no recorded outline. */
+/** Returns the programs of one or two stages from which this one can have grown. Such a program may have no recorded outline. */
 export function smallPartsOf(outline: Outline): Outline[] {
   const partOf = (...stages: StageOutline[]): Outline =>
     stages.map(({ name, line, receivers }) => ({
@@ -79,7 +82,10 @@ export function namesOf(stages: Outline): string {
   return stages.map(({ name }) => name).join(', ')
 }
 
-/** An operator that gains or loses its name passes its number to another of its kind, and with it its state. */
+/**
+ * Returns a message if an unnamed operator may get the state of another one. That happens when an operator gains or loses its
+ * name, because its number then passes to another operator of its kind.
+ */
 function takenPlace(recorded: Outline, outline: Outline): string | undefined {
   const { added, removed } = changeBetween(recorded, outline)
   const nothing = { input: [], output: [] }

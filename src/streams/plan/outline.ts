@@ -7,7 +7,7 @@ import { crc32c, present, utf8Encode } from '../../base/util/index.ts'
 import type { Plan, ShuffleStage, Stage } from './plan.ts'
 import { inputTraits, outputTraits, sideTraits, signsOfSwap, type Traits } from './traits.ts'
 
-/** For one list of traits, and for all of an outline, which must fit into a record. */
+/** The most traits in one list, and in a whole outline, which must fit into a record. */
 const traitsMax = { list: 200, outline: 40_000 } as const
 const swapText = 'seem to have changed places, so one would get the state of the other'
 
@@ -16,13 +16,16 @@ export type Outline = readonly StageOutline[]
 
 export interface StageOutline {
   readonly name: string
-  /** Its line of the signature. */
+  /** The stage's line of the signature. */
   readonly line: string
-  /** In the order in which its state lists them. */
+  /** The names of the stages that it sends to, in the order in which its state lists them. */
   readonly receivers: readonly string[]
-  /** Only if it has no name, or other operators have its kind and its sources. */
+  /**
+   * What tells the operator from similar ones. It is set only if the operator has no name, or others have its kind and its
+   * sources.
+   */
   readonly likeness?: Likeness | undefined
-  /** Only of a join whose two sides come from the same stages. */
+  /** The traits of the two sides of a join. They are set only if both sides come from the same stages. */
   readonly sides?: readonly [Traits, Traits] | undefined
 }
 
@@ -32,7 +35,7 @@ interface Looks {
 }
 
 interface Likeness extends Looks {
-  /** The same for all operators that can be taken for each other. */
+  /** A number that is the same for all operators that could be mistaken for each other. */
   readonly family: number
   readonly isNamed: boolean
 }
@@ -64,12 +67,15 @@ export function outlineOf({ stages, signature }: Plan): Outline {
   })
 }
 
-/** False if nothing in the plan can change places. */
+/** Whether anything in the plan could change places. */
 function mayHaveSwaps(outline: Outline): boolean {
   return outline.length > 2 || outline.some(({ sides }) => sides !== undefined)
 }
 
-/** False if the signature says all. An operator without a name can later be taken for one that is added. */
+/**
+ * Whether the outline must be recorded, because the signature does not say enough. That is so even for a single operator without
+ * a name, which could later be mistaken for one that is added.
+ */
 export function needsOutline(outline: Outline): boolean {
   return mayHaveSwaps(outline) || outline.some(({ likeness }) => likeness !== undefined)
 }
@@ -90,7 +96,10 @@ export function hasSameOrder(left: Outline, right: Outline): boolean {
   return orderOf(left) === orderOf(right)
 }
 
-/** State and shuffle records know senders and receivers by their position. `recorded` must have the same stages. */
+/**
+ * Returns the plan with its stages and their receivers in the order of `recorded`, which must have the same stages. The order
+ * matters, because state and shuffle records know senders and receivers by their position.
+ */
 export function inOrderOf(recorded: Outline, plan: Plan): Plan {
   const copies = new Map<string, Stage & { senders: Stage[]; receivers: ShuffleStage[] }>(
     plan.stages.map((stage) => [stage.name, { ...stage, senders: [], receivers: [] }]),
@@ -106,12 +115,12 @@ export function inOrderOf(recorded: Outline, plan: Plan): Plan {
   return { ...plan, stages, signature: signatureOfOutline(recorded) }
 }
 
-/** Says which state would or could go to the wrong operator, and what to do. Undefined: none. */
+/** Returns a message that says which state would or could go to the wrong operator and what to do, or undefined if none could. */
 export function mixUpBetween(recorded: Outline, outline: Outline): string | undefined {
   return swapBetween(recorded, outline) ?? doubtBetween(recorded, outline)
 }
 
-/** Says which state would go to the wrong operator, and what to do. Undefined: none. */
+/** Returns a message that says which state would go to the wrong operator and what to do, or undefined if none would. */
 export function swapBetween(recorded: Outline, outline: Outline): string | undefined {
   const past = ({ name }: StageOutline): StageOutline | undefined =>
     recorded.find((each) => each.name === name)
@@ -131,14 +140,20 @@ export function swapBetween(recorded: Outline, outline: Outline): string | undef
   return undefined
 }
 
-/** As `signsOfSwap`. The input decides what a state means, so the output counts only where the input tells nothing. */
+/**
+ * Like `signsOfSwap`, for two operators. The input decides what a state means, so the output counts only if the input tells
+ * nothing.
+ */
 export function signsBetween(before: readonly [Looks, Looks], now: readonly [Looks, Looks]): number {
   const signs = (part: keyof Looks): number =>
     signsOfSwap([before[0][part], before[1][part]], [now[0][part], now[1][part]])
   return signs('input') || signs('output')
 }
 
-/** Names two operators whose swap nothing would show: their handlers differ at most in the variables that they capture. */
+/**
+ * Returns a message about two operators whose swap could not be detected, because their handlers differ at most in the variables
+ * that they capture. Returns undefined if there is no such pair.
+ */
 export function doubtAbout(outline: Outline): string | undefined {
   const looksOf = (stage: Sibling): string =>
     JSON.stringify([stage.line.slice(stage.name.length), stage.likeness.input, destinationOf(stage, outline)])
@@ -150,7 +165,10 @@ export function doubtAbout(outline: Outline): string | undefined {
   return undefined
 }
 
-/** Names two operators that have both changed, unless the destinations of their results show that they have kept their places. */
+/**
+ * Returns a message about two unnamed operators that have both changed, unless the destinations of their results show that they
+ * have kept their places.
+ */
 function doubtBetween(recorded: Outline, outline: Outline): string | undefined {
   const pastIfChanged = ({ name, likeness }: Sibling): StageOutline | undefined =>
     recorded.find(
@@ -167,7 +185,7 @@ function doubtBetween(recorded: Outline, outline: Outline): string | undefined {
   return undefined
 }
 
-/** The traits of all that gets the results of a stage, up to the next operators with names. */
+/** Returns the traits of everything that gets the results of a stage, up to the next operators with names. */
 function destinationOf(stage: StageOutline, outline: Outline): Traits {
   const traits: number[] = []
   const reached = new Set([stage])
@@ -181,7 +199,9 @@ function destinationOf(stage: StageOutline, outline: Outline): Traits {
   return [...new Set(traits)].sort((left, right) => left - right)
 }
 
-/** A name is the user's word on which state an operator has. */
+/**
+ * Yields the pairs of unnamed operators of one family. Named ones need no check: by a name, the user says which state is meant.
+ */
 function* unnamedPairs(outline: Outline): Generator<readonly [Sibling, Sibling]> {
   const unnamed = outline.filter((stage): stage is Sibling => stage.likeness?.isNamed === false)
   for (const [i, left] of unnamed.entries())

@@ -4,15 +4,15 @@ import { type Grid, panesOf } from './windows.ts'
 
 const topicLengthMax = 249
 const everyMillisecond: Grid = { stepMs: 1, offsetMs: 0 }
-/** Enough for a table, which needs the watermark only to forget tombstones. */
+/** This grid is fine enough for a table, which needs the watermark only to forget tombstones. */
 const hourly: Grid = { stepMs: 3_600_000, offsetMs: 0 }
 
 interface StageBase {
-  /** Unique in its plan. For a table, it is the name in queries. */
+  /** The name, which is unique in its plan. For a table, it is the name in queries. */
   readonly name: string
-  /** Its only input. The stage has a task for each partition. */
+  /** The stage's only input. The stage has a task for each partition. */
   readonly topic: string
-  /** A compacted topic with as many partitions. */
+  /** The compacted topic with the stage's state. It has as many partitions as the input had at the first start. */
   readonly changelog: string
   readonly receivers: readonly ShuffleStage[]
 }
@@ -26,9 +26,9 @@ export interface ShuffleStage extends StageBase {
   readonly kind: 'shuffle'
   readonly node: KeyedNode
   readonly senders: readonly Stage[]
-  /** `readRow` finds its rows. */
+  /** True if the stage stores rows that `readRow` can find. */
   readonly isTable: boolean
-  /** Senders round their watermarks down to it, so they send none that would change nothing. */
+  /** The grid to which senders round their watermarks down, so that they send none that would change nothing. */
   readonly grid: Grid
 }
 
@@ -37,20 +37,20 @@ export type Stage = SourceStage | ShuffleStage
 export interface Plan {
   /** The prefix of the internal topics. */
   readonly name: string
-  /** Each comes behind its senders. */
+  /** The stages, each after its senders. */
   readonly stages: readonly Stage[]
   /** The program's calls of `to`. */
   readonly sinks: readonly { readonly topic: string; readonly isTable: boolean }[]
   readonly lateTopic: string | undefined
-  /** Without it, a record that fails stops the job. */
+  /** The topic for records that fail. Without it, such a record stops the job. */
   readonly deadLetterTopic: string | undefined
-  /** The topics of all three. */
+  /** The topics of the sinks, of late records and of dead letters. */
   readonly outputs: readonly string[]
   /** A line for each stage. State and shuffle records fit only a plan with the same text. */
   readonly signature: string
 }
 
-/** `name` is the prefix of shuffle topics and changelogs. Error `invalid-argument`. */
+/** Compiles a graph into stages. `name` is the prefix of shuffle topics and changelogs. Error `invalid-argument`. */
 export function compile(graph: Graph, name: string): Plan {
   if (graph.sources.length === 0) throw refusal(`the program ${graph.name} reads no topic`)
   const receiverOf = new Map<KeyedNode, ShuffleStage & { senders: Stage[] }>()
@@ -111,12 +111,15 @@ export function setsTime(sender: Stage, { node }: ShuffleStage): boolean {
   return node.operator.kind !== 'lookup' || stepsOf(outlet).some(isOfStream)
 }
 
-/** Its times may not show which of two records was written later: they can be equal, and a tombstone has none. */
+/**
+ * Whether the source is a table with event times of its own. Such times may not show which of two records was written later: they
+ * can be equal, and a tombstone has none.
+ */
 export function isTimedTable({ isTable, time }: SourceNode): boolean {
   return isTable && time !== undefined
 }
 
-/** A table takes every change, however old. */
+/** Whether the operator can reject a record as late. A table cannot: it takes every change, however old. */
 function canBeLate(node: KeyedNode): boolean {
   return node.operator.kind === 'window' || (node.isOrdered && !emitsChanges(node))
 }
@@ -125,7 +128,7 @@ export function emitsChanges({ operator: { kind } }: KeyedNode): boolean {
   return kind === 'table' || kind === 'aggregate' || kind === 'table-join'
 }
 
-/** Which values a table skips depends on when its task commits. */
+/** Refuses an aggregation of a table's changes, because which values a table skips depends on when its task commits. */
 function checkChanges(node: KeyedNode, receivers: readonly ShuffleStage[]): void {
   const aggregate = emitsChanges(node) && receivers.find((stage) => 'fold' in stage.node.operator)
   if (aggregate)

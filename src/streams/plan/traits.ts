@@ -1,14 +1,15 @@
-// What tells two operators of one kind apart: the text of the handlers around them, the names of branches, and their sinks.
+// Traits are what tells two operators of one kind apart: the text of the handlers around them, the names of branches, and their
+// sinks.
 import { crc32c, utf8Encode } from '../../base/util/index.ts'
 import type { KeyedNode, Operator, Outlet, Step, Wrapper } from './graph.ts'
 import { type ShuffleStage, stepsOf } from './plan.ts'
 
-/** Hashes. Each handler adds one for its whole text and one for each word, so a handler that was edited keeps most of them. */
+/** A list of hashes. Each handler adds one for its whole text and one for each word, so an edited handler keeps most of them. */
 export type Traits = readonly number[]
 
-/** A property or a quoted word keeps its first character. */
+/** Splits the text of a handler into words. A property keeps its dot, and a quoted word its quote. */
 const wordPattern = /[.'"`]?[\w$]+|[!<=>]=+|\S/g
-/** Minifiers hand out such names anew in each build. */
+/** Matches short variable names, which are ignored because minifiers assign them anew in each build. */
 const shortVariable = /^[a-z_$]{1,2}$/i
 
 /** The parts of a program's text from which traits are made. */
@@ -17,18 +18,18 @@ interface Excerpt {
   readonly handlers: Wrapper[]
 }
 
-/** Of all that decides the state: the steps that lead to the operator, and its own handlers. */
+/** Returns the traits of all that decides an operator's state: the steps that lead to it, and its own handlers. */
 export function inputTraits(stage: ShuffleStage, countMax: number): Traits {
   const { labels, handlers } = excerptBefore(stage, undefined)
   return traitsOf({ labels, handlers: [...handlers, ...handlersOf(stage.node.operator)] }, countMax)
 }
 
-/** Of the steps that lead to one side of a join. */
+/** Returns the traits of the steps that lead to one side of a join. */
 export function sideTraits(stage: ShuffleStage, port: 0 | 1, countMax: number): Traits {
   return traitsOf(excerptBefore(stage, port), countMax)
 }
 
-/** Of the steps and sinks that take its results. */
+/** Returns the traits of the steps and sinks that take an operator's results. */
 export function outputTraits({ next, late }: KeyedNode, countMax: number): Traits {
   const excerpt: Excerpt = { labels: [], handlers: [] }
   for (const step of stepsOf([...next, ...late])) {
@@ -40,8 +41,8 @@ export function outputTraits({ next, late }: KeyedNode, countMax: number): Trait
 }
 
 /**
- * Above 0 if two things have more traits in common with each other's past than with their own, and below 0 if fewer. It is never
- * above 0 if only one of them has changed.
+ * Returns the evidence that two things have changed places: above 0 if they have more traits in common with each other's past
+ * than with their own, and below 0 if fewer. It is never above 0 if only one of them has changed.
  */
 export function signsOfSwap(before: readonly [Traits, Traits], now: readonly [Traits, Traits]): number {
   const common = (left: Traits, right: Traits): number => left.filter((each) => right.includes(each)).length
@@ -49,7 +50,7 @@ export function signsOfSwap(before: readonly [Traits, Traits], now: readonly [Tr
   return crossed - common(before[0], now[0]) - common(before[1], now[1])
 }
 
-/** Without a port, of both. */
+/** Collects the steps that lead to one port of a stage, or to both if `port` is undefined. */
 function excerptBefore({ node, senders }: ShuffleStage, port: 0 | 1 | undefined): Excerpt {
   const excerpt: Excerpt = { labels: [], handlers: [] }
   const seen = new Map<Step, boolean>()
@@ -85,11 +86,12 @@ function handlersOf(operator: Operator): Wrapper[] {
   return []
 }
 
-/** The words come last, so the limit drops them first. */
+/** Hashes an excerpt into at most `countMax` traits. Single words come last, so the limit drops them first. */
 function traitsOf({ labels, handlers }: Excerpt, countMax: number): Traits {
   const texts = handlers.flatMap(unwrapped).map((handler) => String(handler).match(wordPattern) ?? [])
   const wholes = texts.map((words) => words.join(' '))
-  // Each use of a word is a trait, so one that is in a shared handler does not hide the same word in another.
+  // Each repetition of a word is a trait of its own, so a word in a shared handler does not hide the same word in another
+  // handler.
   const uses = new Map<string, number>()
   const words = texts
     .flat()
