@@ -1,24 +1,29 @@
 import type { TopicOptions } from '../../sdk/topics/index.ts'
 import type { Awaitable, Processor, RecordInfo } from '../plan/index.ts'
 
-/** It may change its value: each branch has a copy of its own, except of instances of the program's classes. */
+/**
+ * A function that gets each record. It may change the value, because each branch has its own copy. Only instances of the
+ * program's classes are shared.
+ */
 export type Handler<Value, Result> = (value: Value, record: RecordInfo) => Awaitable<Result>
 
-/** A number stands for its digits. */
+/** The key of a record. A number stands for its digits. */
 export type Key = string | number | bigint
 
 export interface ProgramOptions {
   /**
-   * For a record that cannot be decoded, has no valid time, or makes a handler throw. Default: `stop`, before that record.
-   * `dead-letter` sends it to the topic `NAME.dead` and goes on.
+   * What happens to a record that cannot be decoded, has no valid time, or makes a handler throw. The default, `stop`, stops the
+   * program before that record. `dead-letter` sends it to the topic `NAME.dead` and goes on.
    */
   readonly onError?: 'stop' | 'dead-letter' | undefined
-  /** A keyed operator without a name is an error, so no change of the program's text can give one the state of another. */
+  /**
+   * If true, a keyed operator without a name is an error. No change of the program's text can then give one the state of another.
+   */
   readonly requireNames?: boolean | undefined
 }
 
 export interface FormatOptions<Value> {
-  /** As for a topic. Default: JSON. */
+  /** The format of the values, as for a topic. Default: JSON. */
   readonly format?: TopicOptions<Value>['format']
   readonly schema?: TopicOptions<Value>['schema']
 }
@@ -31,18 +36,19 @@ export interface SourceOptions<Value> extends FormatOptions<Value> {
   /** A partition that is read to its end and silent for this long no longer holds the watermark back. Default: 10,000. */
   readonly idleMs?: number | undefined
   /**
-   * While all input is idle, the watermark moves at the speed of the clock, so the last window closes without another record.
+   * If true, the watermark moves at the speed of the clock while all input is idle, so the last window closes without another
+   * record.
    * Records that end such a pause can be late. Default: only records move the watermark.
    */
   readonly closeByClock?: boolean | undefined
-  /** A record that is further ahead of the clock is an error. Default: 600,000. */
+  /** A record whose time is further ahead of the clock than this is an error. Default: 600,000. */
   readonly aheadMsMax?: number | undefined
 }
 
 export type StreamOptions<Value> = SourceOptions<Value>
 
 export interface SinkOptions<Value> extends FormatOptions<Value> {
-  /** Default: the key that the record has. */
+  /** Returns the key to publish. Default: the key that the record has. */
   readonly key?: Handler<Value, Key> | undefined
 }
 
@@ -72,11 +78,15 @@ export interface WindowResult<Value> {
 
 export interface Aggregation<Value, Total> extends NameOptions {
   initial(): Total
-  /** It may change `total` in place. Records of one partition come in their order, those of several in any. */
+  /**
+   * Returns the total with one more value, and may change `total` in place. Records of one partition come in their order, and
+   * those of different partitions in any order.
+   */
   add(total: Total, value: Value, record: RecordInfo): Awaitable<Total>
   /**
-   * With it, records are combined before the shuffle, which is much faster. It must give what `add` would, however the
-   * records are divided. It is not used if merging two initial values gives another value: each part would count it again.
+   * Combines two totals. With it, records are combined before the shuffle, which is much faster. It must give what `add` would,
+   * however the records are divided. It is not used if merging two initial values gives another value, because each part would
+   * count the initial value again.
    */
   readonly merge?: ((earlier: Total, later: Total) => Awaitable<Total>) | undefined
 }
@@ -100,7 +110,10 @@ export interface Stream<Value> {
     tests: Record<Name, Handler<Value, unknown>>,
   ): Record<Name | 'rest', Stream<Value>>
   merge<Other>(other: Stream<Other>, ...more: Stream<Other>[]): Stream<Value | Other>
-  /** Default: by the key of the record. A record without a key is an error, except in a join that keeps unmatched records. */
+  /**
+   * Groups the records by `key`, or by their own key. A record without a key is an error, except in a join that keeps unmatched
+   * records.
+   */
   groupBy(key?: Handler<Value, Key | null | undefined>): Grouped<Value>
   /** Publishes each record with its event time. The value undefined is a tombstone. */
   to(topic: string, options?: SinkOptions<Value>): void
@@ -108,7 +121,7 @@ export interface Stream<Value> {
 
 /** The results of an operator that waits for the watermark. */
 export interface TimedStream<Value, Late> extends Stream<Value> {
-  /** The late records that it has rejected. Unless this stream is used, they go to the topic `NAME.late`. */
+  /** Returns the late records that the operator has rejected. Unless this stream is used, they go to the topic `NAME.late`. */
   late(): Stream<Late>
 }
 
@@ -117,13 +130,13 @@ export interface Grouped<Value> {
   sum(amount: Handler<Value, number>, options?: NameOptions): StoredTable<number>
   reduce(combine: (total: Value, value: Value) => Awaitable<Value>, options?: NameOptions): StoredTable<Value>
   aggregate<Total>(aggregation: Aggregation<Value, Total>): StoredTable<Total>
-  /** The last value of each key, where undefined deletes it. */
+  /** Keeps the last value of each key. The value undefined deletes the key. */
   latest(options?: NameOptions): StoredTable<Exclude<Value, undefined>>
   /** Tumbling or hopping windows. */
   window(options: WindowOptions): Windowed<Value>
-  /** A session ends `gapMs` after its last record. */
+  /** Groups the records into sessions. A session ends `gapMs` after its last record. */
   session(options: { readonly gapMs: number }): Windowed<Value>
-  /** State and timers for each key. */
+  /** Runs a processor that has state and timers for each key. */
   process<State, Out>(processor: Processor<Value, State, Out> & NameOptions): TimedStream<Out, Value>
   /** Joins each record with the row that its key had at its event time. */
   join<Row, Result>(
@@ -132,19 +145,19 @@ export interface Grouped<Value> {
     options?: NameOptions,
   ): TimedStream<Result, Value>
   /**
-   * A record without a row is emitted when the watermark has passed it, or is late if it may have missed its row. One without a
-   * key has no row, and `join` gets the empty string as its key.
+   * Like `join`, but also emits the records without a row, when the watermark has passed them. A record that may have missed its
+   * row is late instead. A record without a key has no row, and `join` gets the empty string as its key.
    */
   leftJoin<Row, Result>(
     table: Table<Row>,
     join: (value: Value, row: Row | undefined, key: string) => Awaitable<Result>,
     options?: NameOptions,
   ): TimedStream<Result, Value>
-  /** For a join with the records of another stream that are at most this far away in event time. */
+  /** Begins a join with the records of another stream that are at most this far away in event time. */
   within(distanceMs: number): Within<Value>
 }
 
-/** Each window has one result, when the watermark has reached its end. */
+/** Aggregations over windows. Each window has one result, when the watermark has reached its end. */
 export interface Windowed<Value> {
   count(options?: NameOptions): TimedStream<WindowResult<number>, Value>
   sum(amount: Handler<Value, number>, options?: NameOptions): TimedStream<WindowResult<number>, Value>
@@ -155,7 +168,10 @@ export interface Windowed<Value> {
   aggregate<Total>(aggregation: Aggregation<Value, Total>): TimedStream<WindowResult<Total>, Value>
 }
 
-/** A record without a partner has its result, with its own time, when the watermark is `distanceMs` beyond it. */
+/**
+ * Joins of two streams. A left or outer join emits a record without a partner, with the record's own time, when the watermark is
+ * `distanceMs` beyond it.
+ */
 export interface Within<Left> {
   join<Right, Result>(
     other: Grouped<Right>,
@@ -177,7 +193,7 @@ export interface Within<Left> {
 /** A value for each key. */
 export interface Table<Value> {
   map<Result>(change: (value: Value, key: string) => Awaitable<Result>): Table<Result>
-  /** A row that no longer passes is deleted. */
+  /** Keeps the rows that pass the test. A row that stops passing is deleted. */
   filter(test: (value: Value, key: string) => unknown): Table<Value>
   join<Right, Result>(
     other: Table<Right>,
@@ -194,17 +210,20 @@ export interface Table<Value> {
     join: (left: Value | undefined, right: Right | undefined, key: string) => Awaitable<Result>,
     options?: NameOptions,
   ): Table<Result>
-  /** Groups the current rows. One that changes or is deleted leaves its old group. */
+  /** Groups the current rows. A row that changes or is deleted leaves its old group. */
   groupBy(key: (value: Value, key: string) => Awaitable<Key>): GroupedTable<Value>
   /** Keeps the rows, so that they can be queried. */
   store(options?: NameOptions): StoredTable<Value>
-  /** New values, and undefined for a deleted key. Of several changes in quick succession, only the last may appear. */
+  /**
+   * Returns a stream of the new values, with undefined for a deleted key. Of several changes in quick succession, only the last
+   * may appear.
+   */
   changes(): Stream<Value | undefined>
   /** Publishes the changes, with a tombstone for a deleted key. */
   to(topic: string, options?: FormatOptions<Value>): void
 }
 
-/** A group without rows is deleted. */
+/** Aggregations over the rows of a table. A group without rows is deleted. */
 export interface GroupedTable<Value> {
   count(options?: NameOptions): Table<number>
   sum(amount: (value: Value, key: string) => Awaitable<number>, options?: NameOptions): Table<number>

@@ -31,7 +31,9 @@ export function wrapping<Made extends Wrapper = Handler>(
   return Object.assign(wrapper, { wrapped })
 }
 
-/** It has no dot, which separates the parts of an internal topic's name. */
+/**
+ * Reads the name of a program or an operator. It must have no dot, because dots separate the parts of an internal topic's name.
+ */
 export function plainName(given: unknown, name: string): string {
   if (typeof given === 'string' && /^[\w-]{1,100}$/.test(given)) return given
   throw invalid(`${name} must have 1 to 100 letters, digits, "_" or "-"`)
@@ -63,7 +65,7 @@ export function readName(what: string, options: unknown): string | undefined {
   return readFields(what, options, nameField).name
 }
 
-/** They only allow the options, which `readEncoding` reads. */
+/** These readers only make `readFields` accept the two options. `readEncoding` reads them. */
 export const encodingFields: Readonly<Record<'format' | 'schema', Reader<undefined>>> = {
   format: () => undefined,
   schema: () => undefined,
@@ -116,7 +118,7 @@ export function readWindows(options: unknown): Windows {
   return { sizeMs, stepMs, offsetMs: offsetMs % stepMs }
 }
 
-/** The four ways to aggregate. `build` makes an operator of one. */
+/** Returns the four methods that aggregate. Each passes its fold to `build`, which makes the operator. */
 export function folds<Result>(build: (fold: Fold, name: string | undefined) => Result): {
   count(options?: unknown): Result
   sum(amount: unknown, options?: unknown): Result
@@ -134,7 +136,7 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
       )
       return build({ name: 'sum', ...numeric, add, result: rounded }, readName('sum', options))
     },
-    // It is not combined, because its function need not be associative.
+    // `reduce` has no `merge`, and so is not combined before the shuffle, because its function need not be associative.
     reduce(given, options) {
       const combine = callable(given, 'the function of reduce')
       const add = wrapping<Fold['add']>([combine], (total, value) =>

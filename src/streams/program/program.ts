@@ -30,7 +30,10 @@ import {
 import { foldOfShares, retractor, type Share } from './retractions.ts'
 import { plusAmount } from './sums.ts'
 
-/** By a global symbol, so that a command finds the plan of a program that has its own copy of this package. */
+/**
+ * The key of a program's plan. It is a global symbol, so that a command finds it also in a program with its own copy of this
+ * package.
+ */
 const planKey = Symbol.for('quorate.streams.plan')
 
 /** What stands behind a stream or table of the API. */
@@ -38,13 +41,13 @@ interface Part {
   readonly kind: 'stream' | 'grouped stream' | 'table'
   readonly builder: Builder
   readonly outlet: Outlet
-  /** For a table: the operators that its rows have passed. */
+  /** For a table, the operators that its rows have passed. */
   readonly tables: readonly KeyedNode[]
 }
 
 const parts = new WeakMap<object, Part>()
 
-/** Begins a program. Workers with the same name share the work, and the name begins those of its internal topics. */
+/** Begins a program. Workers with the same name share the work, and the name is the prefix of the program's internal topics. */
 export function program(name: string, options?: ProgramOptions): Program {
   const { onError, requireNames } = readFields('program', options, {
     onError: oneOf(['stop', 'dead-letter']),
@@ -65,7 +68,7 @@ export function program(name: string, options?: ProgramOptions): Program {
     },
     [planKey]: (prefix: string) => builder.plan(prefix),
   }
-  // The types of values exist only in the contract.
+  // The cast is needed because the types of values exist only in the contract.
   return built as unknown as Program
 }
 
@@ -73,7 +76,9 @@ export function isProgram(value: unknown): value is Program {
   return typeof value === 'object' && value !== null && planKey in value
 }
 
-/** `name` is the prefix of the internal topics. The program cannot be changed afterwards. Error `invalid-argument`. */
+/**
+ * Compiles a program, which cannot be changed afterwards. `name` is the prefix of the internal topics. Error `invalid-argument`.
+ */
 export function planOf(given: Program, name?: string): Plan {
   if (!isProgram(given)) throw invalid(`a program must be the result of program(), not ${describe(given)}`)
   return (given as unknown as { [planKey](prefix: string): Plan })[planKey](name ?? given.name)
@@ -281,7 +286,7 @@ function storedTableOf(builder: Builder, node: KeyedNode, before: readonly Keyed
 }
 
 function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[]): object {
-  /** Tombstones pass by. */
+  /** Returns the table with `change` applied to each value. Tombstones pass unchanged. */
   const mapped = (from: Outlet, all: readonly KeyedNode[], change: Handler): object =>
     tableOf(
       builder,

@@ -8,7 +8,10 @@ export type Share = readonly [group: unknown, count: number, amount: number]
 
 type Total = readonly [count: number, amount: Sum]
 
-/** Takes the share of a row, or undefined for a deleted one. One task sends all changes of a row, so they arrive in order. */
+/**
+ * The first stage. It takes the new share of a row, or undefined for a deleted row, and emits the retraction of the old share and
+ * then the new one. One task sends all changes of a row, so they arrive in order.
+ */
 export const retractor: Processor<Share | undefined, unknown, Share> = {
   order: 'arrival',
   onRecord(share, context) {

@@ -2,10 +2,10 @@
 // each addition has rounded off, and round once at the end (Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997).
 import { describe, invalid } from '../../sdk/arguments/index.ts'
 
-/** A number while that is exact. Otherwise terms of growing magnitude, whose bits do not overlap. */
+/** An exact sum: one number as long as that is exact, and otherwise terms of growing magnitude, whose bits do not overlap. */
 export type Sum = number | readonly number[]
 
-/** A promise if `amount` is one. */
+/** Returns the sum plus `amount`, which must be a finite number. If `amount` is a promise, so is the result. */
 export function plusAmount(sum: Sum, amount: unknown): Sum | Promise<Sum> {
   if (Number.isFinite(amount)) return plus(sum, amount as number)
   if (typeof (amount as PromiseLike<unknown> | undefined)?.then === 'function')
@@ -29,7 +29,7 @@ export function plus(sum: Sum, other: Sum): Sum {
   return terms
 }
 
-/** The nearest number, or the even one of two. */
+/** Returns the number nearest to the sum. A tie goes to the even one. */
 export function rounded(sum: Sum): number {
   if (typeof sum === 'number') return sum
   let total = 0
@@ -44,7 +44,7 @@ export function rounded(sum: Sum): number {
   return total
 }
 
-/** Exactly what `a + b` rounds off. Not finite if that overflows. */
+/** Returns exactly what `a + b` rounds off. The result is not finite if the sum overflows. */
 function lostIn(a: number, b: number): number {
   return Math.abs(a) < Math.abs(b) ? a - (a + b - b) : b - (a + b - a)
 }
