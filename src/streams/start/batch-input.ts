@@ -32,7 +32,7 @@ function readJob(given: unknown, name: string): string {
 }
 
 function readTime(given: unknown, name: string): number {
-  // Test runners have a `Date` of their own.
+  // This is no `instanceof`, because test runners have a `Date` of their own.
   const ms = Object.prototype.toString.call(given) === '[object Date]' ? Number(given) : given
   if (typeof ms === 'number' && ms >= 0 && ms <= timeMsMax) return Math.ceil(ms)
   throw invalid(`${name} must be a valid Date or milliseconds since 1970, not ${describe(given)}`)

@@ -41,8 +41,8 @@ export async function runBatch(
 }
 
 /**
- * Discards the job that these options name, with all that it has computed. Its workers end with the error `cancelled`. False: it
- * is published already, or there is no such job.
+ * Discards the job that these options name, with all that it has computed. Its workers end with the error `cancelled`. Returns
+ * false if the job is published already, or there is no such job.
  */
 export async function cancelBatch(client: Client, program: Program, options: BatchOptions): Promise<boolean> {
   return await withJob({ call: 'cancelBatch', client, program, options }, cancelJob)

@@ -3,17 +3,23 @@ import type { ProgramStatus } from '../worker/index.ts'
 
 export interface WorkerOptions {
   /**
-   * Where the worker keeps its copy of the state; the changelogs have all of it too. Workers can share a directory. False: in
-   * memory. Default: `quorate.state`.
+   * Where the worker keeps its copy of the state; the changelogs have all of it too. Workers can share a directory. With false,
+   * the state is kept in memory. Default: `quorate.state`.
    */
   readonly stateDirectory?: string | false | undefined
-  /** Of the internal topics, at the first start. So many workers can share a keyed operator. Default: as the largest source. */
+  /**
+   * The number of partitions of the internal topics, fixed at the first start. Up to this many workers can share a keyed
+   * operator. Default: as many as the largest source has.
+   */
   readonly partitions?: number | undefined
-  /** Of the topics that the worker creates. Default: that of the cluster. */
+  /** The replication factor of the topics that the worker creates. Default: that of the cluster. */
   readonly replicas?: number | undefined
-  /** For all records that the worker writes. */
+  /** The compression of all records that the worker writes. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
-  /** Each stage delays a result by up to this time. A longer one combines more records. Default: 100. */
+  /**
+   * The time between commits. Each stage delays a result by up to this time, and a longer one combines more records. Default:
+   * 100.
+   */
   readonly commitIntervalMs?: number | undefined
   /** After this time the others take the tasks of a dead or paused worker. At least 6,000. Default: 10,000. */
   readonly sessionMs?: number | undefined
@@ -27,7 +33,7 @@ export interface QueryOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** It keeps the program alive until it ends. Closing its node or client stops it. */
+/** A running worker. It keeps the process alive until it ends. Closing its node or client stops it. */
 export interface StreamWorker extends AsyncDisposable {
   /**
    * Resolves after `stop`. Rejects if the worker cannot go on, for example at a record that fails. Like any promise, it then ends
@@ -39,8 +45,8 @@ export interface StreamWorker extends AsyncDisposable {
   /** The progress of all workers, as they have committed it. */
   status(): Promise<ProgramStatus>
   /**
-   * The committed row of a table, whichever worker has it. Undefined: there is none. Errors: `timeout` while its task moves or is
-   * restored, `overloaded`, `stopped`, `cancelled`.
+   * Returns the committed row of a table, whichever worker has it, or undefined if there is none. Errors: `timeout` while its
+   * task moves or is restored, `overloaded`, `stopped`, `cancelled`.
    */
   get<Value>(
     table: StoredTable<Value>,

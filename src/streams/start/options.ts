@@ -17,7 +17,10 @@ export const workerFields: { readonly [Name in keyof WorkerOptions]-?: Reader<Wo
   handlerTimeoutMs: optional(between(1_000, 86_400_000)),
 }
 
-/** Each topic has the link of its node or client. That class is in another file of the package, so `instanceof` would fail. */
+/**
+ * Returns the Kafka link of a node or client, by way of one of its topics. It cannot check the topic with `instanceof`, because
+ * that class is in another file of the built package.
+ */
 export function linkOf(client: Pick<Messaging, 'topic'>, name: string): KafkaLink {
   const topic =
     typeof client?.topic === 'function' ? (client.topic('any') as Partial<OpenTopic<unknown>>) : undefined
