@@ -2,13 +2,13 @@ import { type ByteWriter, crc32c, present, QuorateError, shareClass } from '../.
 
 /** The files of one store. Nothing is synced: after a power cut, the checksums tell what is left. */
 export interface Folder {
-  /** Of the files that exist when it is opened. */
+  /** The names of the files that existed when the folder was opened. */
   readonly names: readonly string[]
-  /** Creates the file if it is missing. It may keep `bytes`. */
+  /** Appends to a file, and creates it if it is missing. The folder may keep `bytes`, so the caller must not change them. */
   append(name: string, bytes: Uint8Array): Promise<void>
-  /** Bytes of one `append`; fewer if the file is too short. They are valid until the next read. */
+  /** Reads bytes that one `append` has written; fewer if the file is too short. They are valid until the next read. */
   read(name: string, position: number, size: number): Uint8Array
-  /** Replaces `to` at once. */
+  /** Renames a file, and replaces `to` atomically. */
   rename(from: string, to: string): Promise<void>
   remove(name: string): Promise<void>
   close(): Promise<void>
@@ -26,7 +26,7 @@ export interface Storage {
 
 export const checksumBytes = 4
 
-/** It is retriable, because the worker can restore the state. */
+/** The error for a wrong checksum or a missing file. It is retriable, because the worker can restore the state. */
 export class Damage extends QuorateError {
   constructor() {
     super('conflict', 'the local copy of some state is damaged, and is restored from its changelog')
@@ -49,19 +49,19 @@ export function checked(bytes: Uint8Array, seed: number): Uint8Array {
   return bytes.subarray(0, size)
 }
 
-/** By folder and file: what was appended, and where. */
+/** The contents of folders in memory: by folder and file name, the appended parts with their positions. */
 export type MemoryFolders = Map<
   string,
   Map<string, { readonly position: number; readonly bytes: Uint8Array }[]>
 >
 
-/** `beforeWrite` stands for the time that a disk takes. */
+/** Returns a storage in memory. `beforeWrite` is awaited before each append, in place of the time that a disk takes. */
 export function memoryStorage(
   folders: MemoryFolders,
   beforeWrite: (size: number) => Promise<void> | undefined = () => undefined,
 ): Storage {
   const open = async (folder: string): Promise<Folder> => {
-    // A copy, so that an earlier user of the folder changes nothing any more.
+    // The files are copied, so that an earlier user of the folder cannot change them any more.
     const files = new Map(folders.get(folder))
     folders.set(folder, files)
     return {
@@ -90,7 +90,10 @@ export function memoryStorage(
   return { names: [...folders.keys()], open, remove, close: async () => undefined }
 }
 
-/** A binary search below `count`, for a test that is false up to some index and true from there on. */
+/**
+ * Returns the first index below `count` that passes the test, or `count`. The test must be false up to some index and true from
+ * there on.
+ */
 export function firstWhere(count: number, test: (index: number) => boolean): number {
   let [low, high] = [0, count]
   while (low < high) {

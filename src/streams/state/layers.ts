@@ -1,15 +1,18 @@
 import { firstWhere } from './folder.ts'
 
-/** Keys and values are Latin-1 strings: they sort like their bytes, and take far less memory than arrays. Null: a tombstone. */
+/**
+ * Keys and values are Latin-1 strings: they sort like their bytes, and take far less memory than arrays. The value null is a
+ * tombstone.
+ */
 export type Entry = readonly [key: string, value: string | null]
 
 /** Some changes of a store. A newer layer hides the entries of older ones. */
 export interface Layer {
-  /** Of entries. */
+  /** The number of entries. */
   readonly count: number
-  /** `hash` is that of the key. Undefined: it has no entry. */
+  /** Returns the key's value, null for a tombstone, or undefined if the layer has no entry for it. `hash` is `hashOf(key)`. */
   get(key: string, hash: number): string | null | undefined
-  /** In the order of the keys. */
+  /** Iterates over the entries from the key `first` on, in the order of the keys. */
   from(first: string): Iterator<Entry, undefined>
 }
 
@@ -42,7 +45,7 @@ export class WriteBuffer implements Layer {
   }
 
   *from(first: string): Generator<Entry, undefined> {
-    // V8 sorts only the new keys, and merges them with the others.
+    // Sorting again is cheap: V8 sorts only the new keys, and merges them with the others.
     const keys = this.#isSorted ? this.#keys : this.#keys.sort()
     this.#isSorted = true
     for (let i = firstWhere(keys.length, (at) => (keys[at] as string) >= first); i < keys.length; i++) {
@@ -52,7 +55,7 @@ export class WriteBuffer implements Layer {
   }
 }
 
-/** The newest entry of each key. `layers` begin with the newest. */
+/** Yields the newest entry of each key from `first` on, in order. `layers` begin with the newest. */
 export function* merged(layers: readonly Layer[], first: string): Generator<Entry, undefined> {
   const cursors = layers.map((layer) => layer.from(first)).map((rest) => ({ rest, entry: rest.next().value }))
   for (;;) {
@@ -66,8 +69,9 @@ export function* merged(layers: readonly Layer[], first: string): Generator<Entr
 }
 
 /**
- * How many of the newest runs should become one, given their sizes; 0 for none. A run is rewritten only when the newer ones have
- * twice its size. So a byte is written about log3 of the size times, and the files hold at most three times the oldest run.
+ * Returns how many of the newest runs should be merged into one, given their sizes; 0 for none. A run is rewritten only when the
+ * newer ones together have twice its size. So a byte is written about log3(size) times, and the files hold at most three times
+ * the oldest run.
  */
 export function countToMerge(sizes: readonly number[]): number {
   let [count, newerBytes] = [0, 0]
@@ -75,6 +79,6 @@ export function countToMerge(sizes: readonly number[]): number {
     if (i >= 3 && 2 * size <= newerBytes) count = i + 1
     newerBytes += size
   }
-  // Runs that get ever smaller would never be merged.
+  // Without this limit, runs that get ever smaller would never be merged.
   return count === 0 && sizes.length >= 16 ? 4 : count
 }

@@ -16,13 +16,13 @@ import { hashOf, Run, type RunShape } from './run.ts'
 const format = 1
 const headFile = 'head'
 const headBytesMax = 64 * 1024
-/** With more, writers wait for the merges. */
+/** With this many runs, a save waits for the merges. */
 const runsMax = 24
-/** A gap is remembered if it has at least so many tombstones. */
+/** A gap, which is a range of keys with only tombstones, is remembered if it has at least this many. */
 const gapTombstonesMin = 64
 const gapsMax = 16
 
-/** It is replaced at once, and so is the state that it describes. */
+/** The file that names the runs of a store. It is replaced atomically, so the state that it describes is too. */
 interface Head {
   readonly format: number
   readonly identity: string
@@ -40,13 +40,16 @@ export class RunStore {
   #buffer = new WriteBuffer()
   /** The buffer that is becoming a run. */
   #frozen: WriteBuffer | undefined
-  /** The newest first. They are the state at `#savedOffset`. */
+  /** The runs, newest first. Together they are the state at `#savedOffset`. */
   #runs: Run[] = []
   #savedOffset = 0
   #lastFile = 0
-  /** Each merge, by the newest run that it reads. Another one can only take newer runs. */
+  /** The merges under way, by the newest run that each reads. A further merge can take only newer runs. */
   readonly #merges = new Map<Run, Promise<void>>()
-  /** Ranges with only tombstones. A queue leaves a long one before its first item, and asks for that item again and again. */
+  /**
+   * Ranges of keys with only tombstones, which `range` skips. A queue leaves a long one before its first item, and asks for that
+   * item again and again.
+   */
   readonly #gaps: { readonly first: string; end: string }[] = []
   #saved: Promise<void> = Promise.resolve()
   #headWritten: Promise<void> = Promise.resolve()
@@ -57,7 +60,7 @@ export class RunStore {
     this.#identity = identity
   }
 
-  /** Continues from what the folder has, or empties it. */
+  /** Loads the runs that the folder has. Empties the folder if they are damaged or belong to another changelog. */
   async load(): Promise<void> {
     const folder = this.#folder
     const kept: string[] = []
@@ -79,7 +82,10 @@ export class RunStore {
     for (const name of folder.names) if (!kept.includes(name)) await folder.remove(name)
   }
 
-  /** Its files must not be used again. A full disk leaves those that the head names as they were. */
+  /**
+   * Whether the store has failed so that its files must not be used again. A full disk does not count: it leaves the files that
+   * the head names as they were.
+   */
   get isInDoubt(): boolean {
     return this.failure !== undefined && !isQuorateError(this.failure, 'disk-full')
   }
@@ -195,7 +201,7 @@ export class RunStore {
     this.#merges.set(newest, ended)
   }
 
-  /** A tombstone stays only if an older run may have its key. */
+  /** Merges layers into a new run. A tombstone is kept only if an older run may have its key. */
   #write(layers: readonly Layer[], older: readonly Run[], isCancelled: () => boolean): Promise<Run> {
     function* entries(): Generator<Entry> {
       for (const entry of merged(layers, '')) {

@@ -9,13 +9,13 @@ import {
 import { checked, checksumBytes, Damage, type Folder, firstWhere, writeChecked } from './folder.ts'
 import type { Entry, Layer } from './layers.ts'
 
-/** One read fetches so much. */
+/** The size at which a block ends. One read fetches one block. */
 const blockBytes = 4_096
 const appendBytes = 256 * 1024
-/** The filter errs for about one key in a hundred. */
+/** The settings of the Bloom filter, which errs for about one key in a hundred. */
 const filter = { bitsPerKey: 10, probes: 6 } as const
 const tombstoneSize = 0xff_ffff
-/** u24 size of the key, u24 size of the value. */
+/** The head of an entry: `u24 key size | u24 value size`. */
 const headBytes = 6
 
 /** What the head of a store says about a run. The sizes include checksums. */
@@ -34,14 +34,14 @@ export class Run implements Layer {
   readonly count: number
   readonly #folder: Folder
   readonly #filter: Uint8Array
-  /** An entry for each block. Its key is after all earlier blocks, and its value is the block's size. */
+  /** The index has an entry for each block. Its key sorts after all keys of earlier blocks, and its value is the block's size. */
   readonly #index: string
   /** For each block: where its entry is in the index, and where it is in the file. */
   readonly #entries: Uint32Array
   readonly #positions: Float64Array
   #last = { number: -1, block: '' }
 
-  /** Throws `Damage`, as all reads do. */
+  /** Loads the index and the filter. Throws `Damage`, as all reads do. */
   constructor(folder: Folder, shape: RunShape) {
     const { blockCount, dataBytes, indexBytes, filterBytes } = shape
     this.shape = shape
@@ -59,7 +59,7 @@ export class Run implements Layer {
     }
   }
 
-  /** There are at most `countMax` entries. Between appends, other work has its turn. */
+  /** Writes sorted entries, at most `countMax`, into a new file. Other work can run between the appends. */
   static async write(folder: Folder, file: number, entries: Iterable<Entry>, countMax: number): Promise<Run> {
     const bits = new Uint8Array(Math.ceil((countMax * filter.bitsPerKey) / 8) + 1)
     const index = new ByteWriter()
@@ -160,7 +160,7 @@ function seedOf(file: number, position: number): number {
   return Math.imul(file, 0x9e37_79b1) ^ position
 }
 
-/** The shortest start of `key` that is after `previous`. */
+/** Returns the shortest prefix of `key` that sorts after `previous`. */
 function separatorOf(previous: string, key: string): string {
   let size = 0
   while (size < previous.length && previous[size] === key[size]) size++
@@ -169,7 +169,10 @@ function separatorOf(previous: string, key: string): string {
 
 let scratch = new Uint8Array(0)
 
-/** Valid until the next call. To allocate an array takes longer than to fill it. */
+/**
+ * Returns the text as bytes, which are valid until the next call. The buffer is reused, because allocating takes longer than
+ * filling.
+ */
 function bytesOf(text: string): Uint8Array {
   if (text.length > appendBytes) return bytesFromLatin1(text)
   if (scratch.length === 0) scratch = new Uint8Array(appendBytes)

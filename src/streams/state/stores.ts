@@ -5,15 +5,15 @@ import { Damage, memoryStorage, type Storage } from './folder.ts'
 import { RunStore } from './run-store.ts'
 
 /**
- * For all stores of a worker. They begin to save at half of it, and one transaction can exceed it. Twice this limit is too much
- * for a heap of 64 MiB, which also holds the code and the next transaction.
+ * The limit for the unsaved changes of all stores of a worker. They begin to save at half of it, and one transaction can exceed
+ * it. Twice this limit is too much for a heap of 64 MiB, which also holds the code and the next transaction.
  */
 const pendingBytesMax = 4 * 1024 * 1024
-/** After a crash, the changelog of about this time is read again. */
+/** Stores are saved at this interval. After a crash, the changelog of about this time is read again. */
 const saveIntervalMs = 10_000
-/** A task that has moved away may come back, for example in a rolling restart. */
+/** An unused store is kept for this long, because a task that has moved away may come back, for example in a rolling restart. */
 const unusedMsMax = 10 * 60_000
-/** A merge in memory lets other work run after so many bytes. */
+/** A merge in memory lets other work run after this many bytes. */
 const turnBytes = 4 * 1024 * 1024
 
 /** Stores for tests, and for state that fits into memory. */
@@ -30,7 +30,7 @@ export class Stores implements StateStores {
   readonly #storage: Storage
   readonly #time: Time
   readonly #open = new Map<string, RunStore>()
-  /** The stores that are not open, with the time since when. */
+  /** The stores that are not open, each with the time since when it has been unused. */
   readonly #unused = new Map<string, number>()
   /** Opens, closes and removals run one after the other. */
   #queue: Promise<unknown> = Promise.resolve()
@@ -87,7 +87,10 @@ export class Stores implements StateStores {
     })
   }
 
-  /** The largest buffer comes first: the larger a run is, the less often its entries are merged. */
+  /**
+   * Saves stores until their unsaved changes fit into the limit. The largest buffer goes first: the larger a run is, the less
+   * often its entries are merged.
+   */
   async #hasRoom(): Promise<void> {
     for (;;) {
       let [bytes, largest]: [number, RunStore?] = [0]
@@ -111,7 +114,7 @@ export class Stores implements StateStores {
     for (const store of this.#open.values()) void store.save()
     const isExpired = (name: string): boolean =>
       this.#time.monotonicMs() - (this.#unused.get(name) ?? Number.POSITIVE_INFINITY) > unusedMsMax
-    // A store that cannot be removed only takes space.
+    // A failure is ignored, because a store that cannot be removed only takes space.
     for (const name of [...this.#unused.keys()].filter(isExpired))
       this.#inTurn(async () => isExpired(name) && this.#remove(name)).catch(() => undefined)
   }
@@ -121,7 +124,7 @@ export class Stores implements StateStores {
     this.#open.delete(name)
     this.#unused.set(name, this.#time.monotonicMs())
     await store.close()
-    // If it stays, the fault is found again.
+    // A failure is ignored: if the store stays, its damage is found again.
     if (store.isInDoubt) await this.#remove(name).catch(() => undefined)
   }
 
