@@ -16,13 +16,16 @@ export interface Item {
 export class Agenda {
   readonly #state: State
   readonly #prefix: string
-  /** May also have deleted keys, and a key twice. */
+  /** A min-heap of keys. It may also have deleted keys, and a key twice. */
   #heap: string[] = []
-  /** The heap has all keys of the store before this one. Undefined: all. */
+  /** The heap has all keys of the store before this one. Undefined if it has all of them. */
   #unread: string | undefined
-  /** Undefined: not known. */
+  /** The cached result of `firstMs`, or undefined if it is not known. */
   #firstMs: number | undefined
-  /** Most calls in a row are for one window, and a `set` follows a `get`. The same string is hashed only once. */
+  /**
+   * The last key that was built. Most calls in a row are for one window, and a `set` follows a `get`. Reusing the string saves V8
+   * from hashing it again.
+   */
   readonly #last = { timeMs: -1, start: '', id: '', key: '' }
 
   constructor(state: State, prefix: string) {
@@ -46,12 +49,12 @@ export class Agenda {
     this.#firstMs = undefined
   }
 
-  /** Infinity if it is empty. */
+  /** Returns the time of the first item, or Infinity if there is none. */
   firstMs(): number {
     return this.#firstMs ?? this.#first()?.timeMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** Removes the first item, if its time is before `endMs`. */
+  /** Removes and returns the first item, if its time is before `endMs`. */
   takeBefore(endMs: number): Item | undefined {
     if (this.#firstMs !== undefined && this.#firstMs >= endMs) return undefined
     const item = this.#first()
@@ -61,7 +64,7 @@ export class Agenda {
     return item
   }
 
-  /** Call it with each drain of the state. */
+  /** Forgets the heap, which is then read from the store again. Call it with each drain of the state. */
   reset(): void {
     this.#heap = []
     this.#unread = this.#prefix

@@ -6,7 +6,10 @@ import { throwOutage } from './failures.ts'
 
 export type Schemas = Pick<RegistryClient, 'codec'>
 
-/** The codec of a source or sink. No failure or refusal of the registry is blamed on a record. */
+/**
+ * Returns the codec of a source or sink. A failure or refusal of the schema registry is thrown as an outage, so that no record is
+ * blamed for it.
+ */
 export function codecOf({ codec, schema }: Encoding, schemas: Schemas): ValueCodec {
   if (schema === undefined) return codec
   const bound = schemas.codec(schema)
@@ -21,7 +24,10 @@ export function codecOf({ codec, schema }: Encoding, schemas: Schemas): ValueCod
   }
 }
 
-/** The headers that output inherits. One that names a schema stays only with the bytes that it describes. */
+/**
+ * Returns the headers that output inherits from its source record. A header that names a schema is kept only if the bytes that it
+ * describes are unchanged.
+ */
 export function inheritedHeaders(
   source: SchemaRecord,
   key: unknown,

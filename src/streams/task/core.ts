@@ -10,18 +10,20 @@ import { freeze, thaw } from './values.ts'
 import type { Mark } from './watermarks.ts'
 
 const progressKey = 'p'
-/** Version 4 has added nothing to the state of a source. */
+/** The format version in which each kind of task writes its state. Version 4 has added nothing to the state of a source. */
 const stateVersions = { source: 3, shuffle: 4 } as const
 const errorLengthMax = 1_000
 /** The heap that a pending record or row takes besides its bytes. For a small one, that is ten times its size. */
 const pendingCostBytes = 256
 
-/** What both kinds of task have: state, output, the way to fail, and the record of their progress in time. */
+/**
+ * What source tasks and shuffle tasks have in common: state, output, the handling of failed records, and their stored progress.
+ */
 export class Core<Progress> {
   readonly state: State
   readonly outbox: Outbox
   readonly counts: TaskCounts = { late: 0, deadLetters: 0 }
-  /** As of the last drain before this task was created. */
+  /** The progress as of the last drain before this task was created. Undefined if none is stored. */
   readonly restored: Progress | undefined
   readonly #options: TaskOptions
   #saved: string | undefined
@@ -45,7 +47,8 @@ export class Core<Progress> {
     const mayHaveMovedKeys = stage.kind === 'source' && isTimedTable(stage.node) && firstCount > 1
     const sourceCount = grownCount ?? (mayHaveMovedKeys ? firstCount : undefined)
     this.restored = progress
-    // Promises are stored by the position of their receiver. One that is too great only keeps some records from being combined.
+    // `promisedMs` is stored by the position of each receiver. If the receivers may have changed, all get the greatest value: one
+    // that is too great only keeps some records from being combined.
     const promiseTo = (position: number): number =>
       options.mayHaveOtherReceivers ? Math.max(...promised) : (promised[position] ?? Number.NEGATIVE_INFINITY)
     this.outbox = new Outbox(
@@ -69,7 +72,7 @@ export class Core<Progress> {
     )
   }
 
-  /** Takes back the output of the record in hand, and makes it a dead letter or throws. `place` says where it comes from. */
+  /** Undoes the output of the current record, and makes the record a dead letter or throws. `place` says where it comes from. */
   fail(error: unknown, place: string, record: RecordParts): undefined {
     if (isOutage(error)) throw error
     const { plan, stage } = this.#options
@@ -90,7 +93,9 @@ export class Core<Progress> {
     this.counts.deadLetters++
   }
 
-  /** Without `progress`, the task has nothing to remember. */
+  /**
+   * Stores `progress`, and returns all output since the last drain. `progress` is undefined if the task has nothing to remember.
+   */
   drain(mark: Mark, progress: Progress | undefined): TaskOutput {
     const records = this.outbox.drain(mark)
     const version = stateVersions[this.#options.stage.kind]

@@ -11,7 +11,7 @@ export class Element implements RecordInfo {
   readonly source: KafkaRecord | undefined
   #key: string | undefined
 
-  /** Without `key`, it has that of `source`. */
+  /** Without `key`, the element has the key of `source`. */
   constructor(key: string | undefined, timeMs: number, source?: KafkaRecord) {
     this.timeMs = timeMs
     this.source = source

@@ -2,6 +2,12 @@
  * streams/task: one partition of a stage. Records, a store and the time go in; records and changes of the state come out. It does
  * no I/O, so workers, batch jobs and the test driver run the same code.
  *
+ * Terms
+ * - pack: a record of a shuffle topic, with the entries that one commit of a task sends to one partition.
+ * - mark: what a task tells its receivers about time: its watermark, and whether it is idle or has ended.
+ * - position: an entry's place in the order of time. It is the entry's own time, or the watermark if the entry was behind that.
+ * - drain: the call that takes a task's output and state changes, for a commit.
+ *
  * Invariants
  * 1. Whether a record is late depends only on the records before it in its source partition, unless that partition was idle
  *    or is new.

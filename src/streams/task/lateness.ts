@@ -3,7 +3,10 @@
 import { emitsChanges, firstEndOf, type KeyedNode, lastEndOf, type Operator } from '../plan/index.ts'
 import type { Line } from './packs.ts'
 
-/** `line` is behind `watermarkMs`. The result has the kind `l` if no result can include it, and else its position. */
+/**
+ * Returns the entry to use for a `line` that is behind `watermarkMs`. It has the kind `l` (late) if no result can include it.
+ * Otherwise it has the position at which it takes effect.
+ */
 export function behind<Given extends Line>(node: KeyedNode, line: Given, watermarkMs: number): Given {
   const { operator, isOrdered } = node
   const { timeMs } = line
@@ -23,7 +26,7 @@ export function behind<Given extends Line>(node: KeyedNode, line: Given, waterma
     case 'process':
       return isOrdered ? late : line
     case 'table':
-      // A receiver forgets a tombstone at the watermark, so no row can be older.
+      // The row gets the watermark as its time: a receiver forgets a tombstone at the watermark, so no row may be older.
       return isOrdered ? moved : { ...moved, timeMs: watermarkMs }
     case 'aggregate':
     case 'table-join':
@@ -31,7 +34,7 @@ export function behind<Given extends Line>(node: KeyedNode, line: Given, waterma
   }
 }
 
-/** A change of a table is never too late: it takes effect at its position. */
+/** Whether the entry is a change of a table. Such a change is never too late: it takes effect at its position. */
 export function isChangeOfTable(node: KeyedNode, { kind }: Line): boolean {
   return emitsChanges(node) || (node.operator.kind === 'lookup' && kind === '0')
 }

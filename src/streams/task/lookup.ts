@@ -3,10 +3,13 @@ import { itemKinds, type KeyedEntry, type KeyedOperator, type LateRecord, type S
 import { fromStored, GreatestTime, sortable, sortableLength, toStored } from './state.ts'
 import { thaw } from './values.ts'
 
-/** The last field of a waiting record whose result without a row is still to be emitted. */
+/** The last field of a waiting record of a left join, which says that its result without a row is still to be emitted. */
 const owed = 'o'
 
-/** The records of a key that were released and found no row. Those with a number below `missedEnd` may have missed one. */
+/**
+ * The records of a key that idle input has released and that found no row: how many wait, and the number for the next one. Those
+ * with a number below `missedEnd` may have missed their row.
+ */
 type Waiting = [count: number, end: number, missedEnd: number]
 
 /**
@@ -22,7 +25,7 @@ export function lookupOperator(
   const { state, expiries, pending, emit } = scope
   /** A record before this time may have had a row that is deleted by now, or that takes effect later than it should. */
   const doubted = new GreatestTime(state, 'd')
-  /** Of the entries that idle input has released, here or in the table. */
+  /** The greatest position of the entries that idle input has released ahead of the watermark, here or in the table's task. */
   const released = new GreatestTime(state, 'i')
   const isLeft = operator.join === 'left'
   const waitingOf = (stored: string): Waiting =>
@@ -33,7 +36,7 @@ export function lookupOperator(
     else state.set(`w${stored}`, waiting.join('\t'))
   }
 
-  /** Until the watermark has passed the record, its row can still come. */
+  /** Keeps a released record without a row until the watermark has passed it, because its row can still come until then. */
   function wait(stored: string, { timeMs, positionMs, text }: KeyedEntry): void {
     const [count, end, missedEnd] = waitingOf(stored)
     setWaiting(stored, [count + 1, end + 1, missedEnd])

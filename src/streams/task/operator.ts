@@ -13,10 +13,10 @@ export const itemKinds = { rest: '+', record: '0', timer: '1' } as const
 /** What a keyed operator works with. */
 export interface Scope {
   readonly state: State
-  /** An item is due when the watermark is beyond its time. */
+  /** The operator's items in event time. An item is due when the watermark is beyond its time. */
   readonly agenda: Agenda
   readonly clockAgenda: Agenda
-  /** Its items wait for the watermark while idle input lets those of `agenda` go ahead. */
+  /** Items that wait for the watermark even while idle input lets those of `agenda` go ahead. */
   readonly expiries: Agenda
   /** The positions of values that the operator may still emit. They hold back the watermark of its receivers. */
   readonly pending: Agenda
@@ -26,11 +26,11 @@ export interface Scope {
   watermarkMs(): number
   /** Counts a record that the operator has taken although it came too late, unless it was counted when it arrived. */
   countLate(record: LateRecord): undefined
-  /** Gives a record to the late ones, and counts it once. */
+  /** Sends a record to the late records, and counts it once. */
   reject(record: LateRecord): Pending
-  /** The input of a batch job has ended, and has no record after this time. */
+  /** Whether the input of a batch job has ended, and has no record after this time. */
   isInputOver(timeMs: number): boolean
-  /** The value goes through the next steps when the operator has returned. `positionMs` defaults to `timeMs`. */
+  /** Emits a value, which goes through the next steps when the operator has returned. `positionMs` defaults to `timeMs`. */
   emit(key: string | undefined, timeMs: number, value: unknown, positionMs?: number): void
 }
 
@@ -40,22 +40,33 @@ export interface KeyedEntry extends Entry {
 
 export type LateRecord = Pick<KeyedEntry, 'key' | 'timeMs' | 'positionMs' | 'text'>
 
-/** It calls the handlers of the program before it changes or emits anything, so one that throws leaves no trace. */
+/**
+ * The logic of a keyed stage. It calls the program's handlers before it changes or emits anything, so one that throws leaves no
+ * trace.
+ */
 export interface KeyedOperator {
   onEntry(entry: KeyedEntry): Pending
-  /** For an entry behind its position, before `onEntry`: the state shows that it comes too late for any result. */
+  /**
+   * Whether the state shows that an entry is too late for any result. It is asked before `onEntry`, if the entry's time is before
+   * its position.
+   */
   isTooLate?(entry: KeyedEntry): boolean
-  /** Before an entry waits for its position: the position that it needs instead. */
+  /** Called before an entry is held until the watermark passes it. Returns the position that it must wait for. */
   onHold?(entry: KeyedEntry): number
-  /** The task that has the rows of its keys is idle at this watermark. Older rows will take effect there. */
+  /**
+   * Called when the table's task for the same keys is idle at this watermark. Older rows that it sends later take effect there.
+   */
   onIdleTable?(watermarkMs: number): void
-  /** For one of its items, which has left the agenda. */
+  /** Called for an item of the operator that is due, and has been removed from its agenda. */
   onDue(item: Item, isOfClock: boolean): Pending
-  /** Emits what it has kept for the end of a commit. */
+  /** Emits what the operator has kept for the end of a commit. */
   onDrain?(): void
 }
 
-/** The total with the entry, or a promise of it. Each call has its own copy of the old total, which it may change. */
+/**
+ * Returns the total with the entry added, or a promise of it. Each call has its own copy of the old total, which the fold may
+ * change.
+ */
 export function folded(fold: Fold, old: string | undefined, entry: KeyedEntry): unknown {
   const value = thaw(entry.text)
   if (entry.kind === 'p') return old === undefined ? value : fold.merge?.(thaw(old), value)

@@ -7,12 +7,12 @@ import { bytesOf, overheadBytes } from './state.ts'
 import { checkCausedSize, checkedKey, freeze, invalid } from './values.ts'
 import type { Mark } from './watermarks.ts'
 
-/** Of all calls of flatMap for one record. */
+/** The most results that all calls of flatMap may have for one record. */
 const expansionsMax = 1_000_000
 
 /** The records of one key and pane since the last drain, combined. */
 export interface Cell {
-  /** Frozen if it is a text. Undefined: no record yet. */
+  /** The combined total. A string is the text of `freeze`. Undefined until the first record. */
   total: unknown
   timeMs: number
 }
@@ -21,12 +21,15 @@ export interface Cell {
 export interface Route {
   readonly stage: ShuffleStage
   readonly sender: number
-  /** The partitions of the sender's source, if it writes packs of version 3. */
+  /** The partition count of the sender's source, if the sender writes packs of version 3. */
   readonly sourceCount: number | undefined
   readonly partitionCount: number
-  /** By the start of their pane, and by key. */
+  /** The combined records, by the start of their pane and then by key. */
   readonly cells: Map<number, Map<string, Cell>>
-  /** No receiver's watermark is beyond it, because each waits for this task. */
+  /**
+   * The greatest time that this task has let the receivers pass. No receiver's watermark is beyond it, because each waits for
+   * this task.
+   */
   promisedMs: number
   lastMark: string | undefined
 }
@@ -40,12 +43,12 @@ interface Shuffled {
 /** The output of a task since its last drain. All that one record has caused can be taken back. */
 export class Outbox {
   pendingBytes = 0
-  /** The calls of `keep`. */
+  /** The number of calls of `keep`. */
   keepCount = 0
-  /** The marks that it has sent. */
+  /** The number of marks that were sent. */
   markCount = 0
   readonly routes: readonly Route[]
-  /** For the records of sinks. */
+  /** The schema registry, for the codecs of sinks. */
   readonly schemas: Schemas
   #records: OutputRecord[] = []
   #shuffled: Shuffled[] = []
@@ -54,7 +57,10 @@ export class Outbox {
   #keptShuffled = 0
   #keptBytes = 0
   #expansions = 0
-  /** Cells and what they held before, for the first `#changedCount`. They are reused, so that a record allocates nothing here. */
+  /**
+   * The undo log of `combine`: its first `#changedCount` entries are cells and what they held before. The entries are reused, so
+   * that a record allocates nothing here.
+   */
   readonly #changed: { cell: Cell; total: Cell['total']; timeMs: number }[] = []
   #changedCount = 0
 
@@ -63,7 +69,7 @@ export class Outbox {
     this.routes = routes
   }
 
-  /** Of the records, lines and cells that it holds until the next drain. */
+  /** The number of records, lines and cells that wait for the next drain. */
   get pendingCount(): number {
     return this.#records.length + this.#shuffled.length + this.#cellCount
   }
@@ -117,7 +123,7 @@ export class Outbox {
     if (timeMs > cell.timeMs) cell.timeMs = timeMs
   }
 
-  /** `takeBack` will return to this point. */
+  /** Sets the point to which `takeBack` returns. */
   keep(): void {
     this.keepCount++
     this.#keptRecords = this.#records.length
@@ -135,7 +141,7 @@ export class Outbox {
     this.keep()
   }
 
-  /** A mark that has changed goes to every partition of a receiver, behind the entries. */
+  /** Takes all output. A mark that has changed goes to every partition of a receiver, after the entries. */
   drain({ watermarkMs, idleUntilMs, inputEndMs }: Mark): OutputRecord[] {
     const records = this.#records
     for (const route of this.routes) {
@@ -184,7 +190,7 @@ export class Outbox {
   }
 }
 
-/** The task of a keyed stage that has a key. */
+/** Returns the partition of a keyed stage to which a key belongs. */
 export function partitionOfRow(key: string, partitionCount: number): number {
   return partitionOfKey(bytesOf(key), partitionCount)
 }

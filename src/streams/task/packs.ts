@@ -15,31 +15,34 @@ const entryPatterns: Readonly<Record<string, RegExp>> = {
   3: /^[01pl]\t\d+(?:\/\d+)?(?:@\d+)?\t(?:"|null\t)/,
 }
 const headPattern = /^(\d+)\t(\d+)(?:\/(\d{1,6}))?(?:\t(.+))?$/
-/** In characters. A longer entry is a pack of its own. */
+/** The longest pack, in characters. A longer entry is a pack of its own. */
 const packLengthMax = 64 * 1024
 
-/** A record for port 0 or 1; a partial aggregate; a record that was late in its source partition. */
+/** `0` or `1`: a record for that port. `p`: a partial aggregate. `l`: a record that was late in its source partition. */
 export type EntryKind = '0' | '1' | 'p' | 'l'
 
 export interface Line {
   readonly kind: EntryKind
   readonly timeMs: number
-  /** Its place in the order of time: its own time, or the watermark if it was behind that. */
+  /** The entry's place in the order of time: its own time, or the watermark if it was behind that. */
   readonly positionMs: number
-  /** The timestamp of its record, for a table with times of its own whose keys may have moved to other partitions. */
+  /**
+   * The timestamp of the source record. It is set only for a table with times of its own whose keys may have moved to other
+   * partitions.
+   */
   readonly writtenMs?: number | undefined
   readonly key: string | undefined
   readonly text: string
 }
 
 export interface Entry extends Line {
-  /** Its number in `Senders`. */
+  /** The number of the sending task: see `Senders`. */
   readonly sender: number
 }
 
 export interface Pack {
   readonly sender: number
-  /** The partitions of the sender's source. Only version 3 has it. */
+  /** The partition count of the sender's source. Only version 3 has it. */
   readonly sourceCount?: number | undefined
   readonly mark: Mark | undefined
   readonly entries: readonly Entry[]
@@ -87,7 +90,7 @@ export function readMark(text: string): Mark {
   return { watermarkMs, idleUntilMs, inputEndMs }
 }
 
-/** At least one pack. The last has the mark. */
+/** Returns the lines as packs, at least one. The last pack has the mark. */
 export function writePacks(
   { sender, sourceCount }: Pick<Pack, 'sender' | 'sourceCount'>,
   lines: readonly string[],

@@ -1,6 +1,6 @@
 // Handlers may be async, but most are not. These helpers create a promise only behind a handler that has returned one.
 
-/** Undefined: the work is done already. */
+/** The promise of some work, or undefined if the work is done already. */
 export type Pending = Promise<void> | undefined
 
 export function isPromise(value: unknown): value is PromiseLike<unknown> {

@@ -4,7 +4,10 @@ import { after, type Pending } from './pending.ts'
 import { fromStored, overheadBytes, toStored } from './state.ts'
 import { checkCausedSize, freeze, invalid, thaw, timeOf } from './values.ts'
 
-/** A timer that always sets another would keep a batch job from ending, or time from passing if it sets its own time. */
+/**
+ * The longest chain of timers that set each other without time passing. An endless one would keep a batch job from ending, or
+ * time from passing.
+ */
 const generationsMax = 10_000
 
 type Context = KeyContext<unknown, unknown>
@@ -50,7 +53,7 @@ export function processOperator(
       nowMs: scope.nowMs(),
       state: thaw(old ?? ''),
       emit(value) {
-        // A handler may emit its state, and then change it.
+        // The value is copied, because a handler may emit its state and then change it.
         const text = freeze(value)
         later(() => scope.emit(key, timeMs, thaw(text)), text.length)
       },
@@ -62,7 +65,7 @@ export function processOperator(
           const reason = isInputOver ? 'since the input ended; check isInputOver' : 'without a later time'
           throw invalid(`a timer has set the next ${count} times ${reason}`)
         }
-        // In the order of time, a timer in the past fires now.
+        // In an ordered operator, a timer that is set in the past fires at the current time.
         const atMs = list === agenda && scope.isOrdered && !isClockTimer ? Math.max(dueMs, timeMs) : dueMs
         later(() => list.set(atMs, itemKinds.timer + stored, String(count)))
       },

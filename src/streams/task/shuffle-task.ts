@@ -30,7 +30,7 @@ import { freeze, thaw } from './values.ts'
 import { type Mark, noMark, ShuffleTime } from './watermarks.ts'
 import { sessionOperator, windowOperator } from './windows.ts'
 
-/** The work of one call. */
+/** The limits for the work of one call. */
 const itemsMax = 500
 const workBytesMax = 1024 * 1024
 
@@ -70,7 +70,9 @@ export class ShuffleTask implements Task {
   readonly #late: Run | undefined
   #emitted: Emitted[] = []
   readonly #origin = { nowMs: 0, watermarkMs: Number.NEGATIVE_INFINITY }
-  /** Of all records that were ever held. It keeps those of one sender and millisecond in their order. */
+  /**
+   * The number of records that were ever held. As part of their ids, it keeps those of one sender and millisecond in their order.
+   */
   #heldCount = 0
   #rest: Rest | undefined
 
@@ -201,7 +203,10 @@ export class ShuffleTask implements Task {
     this.#time.add(sender, { setsTime: setsTime(this.#senders.stageOf(sender), this.#stage), isAdded }, mark)
   }
 
-  /** Every task of a source tells its count, so this one waits for a new partition before it has heard from that. */
+  /**
+   * Adds the senders for the new partitions of a source. Every task of the source reports the count, so this task waits for a new
+   * partition even before it has heard from it.
+   */
   #onSourceCount(teller: number, count: number): void {
     const source = this.#senders.stageOf(teller)
     for (let partition = count - 1; partition >= 0; partition--) {
@@ -233,7 +238,10 @@ export class ShuffleTask implements Task {
     }
   }
 
-  /** A short entry can be much work: it may be in a thousand windows, or have a large total. */
+  /**
+   * Processes a pack until the work limit is reached, and keeps the rest in `#rest`. Even a short entry can be much work: it may
+   * be in a thousand windows, or have a large total.
+   */
   #take({ sender, mark, entries }: Pack): Pending {
     const bytesEnd = this.#workBytes() + workBytesMax
     const left: string[] = []
@@ -258,7 +266,8 @@ export class ShuffleTask implements Task {
     if (this.#hasBacklog()) return noMark
     const mark = this.#timeline.mark()
     const { operator, isOrdered } = this.#node
-    // The final values of a table have times from all of the job.
+    // In a batch job, a table emits its final values only at the end, with times from all of the job. So no time passes before
+    // that.
     const emitsAtEnd =
       this.#options.isBatch && !isOrdered && operator.kind !== 'window' && operator.kind !== 'process'
     return emitsAtEnd && mark.watermarkMs < Number.POSITIVE_INFINITY ? noMark : mark
@@ -270,7 +279,8 @@ export class ShuffleTask implements Task {
     const isBehind = waitsForTime && sent.kind !== 'l' && sent.positionMs < this.watermarkMs
     const entry = isBehind ? behind(node, sent, this.watermarkMs) : sent
     if (!isKeyed(entry)) return this.#onKeyless(entry)
-    // The rows of a table with a fixed time are behind the watermark of a join by design.
+    // A change of a table counts as late only if its sender found it so: the rows of a table with a fixed time are behind the
+    // watermark of a join by design.
     const judged = isChangeOfTable(node, sent) ? sent : entry
     if (judged.kind === 'l' || judged.timeMs < judged.positionMs) this.#core.counts.late++
     if (entry.kind === 'l') return this.#onTooLate(entry)
@@ -285,14 +295,17 @@ export class ShuffleTask implements Task {
     this.#timeline.hold(positionMs, id, entryLine({ ...entry, timeMs, positionMs }))
   }
 
-  /** Only a join that keeps unmatched records gets one. It has no partner to wait for. */
+  /**
+   * Emits a record without a key at once, because it has no partner to wait for. Only a join that keeps unmatched records gets
+   * one.
+   */
   #onKeyless({ kind, timeMs, positionMs, text }: Entry): Pending {
     const isLeft = kind === '0' || this.#node.operator.kind === 'lookup'
     const value = isLeft ? [thaw(text), undefined] : [undefined, thaw(text)]
     return this.#runEmitted({ run: this.#run, key: undefined, timeMs, positionMs, value })
   }
 
-  /** One behind its position was counted when it arrived. */
+  /** Counts a late record, unless its time is before its position: then it was counted when it arrived. */
   #countLate({ timeMs, positionMs }: LateRecord): undefined {
     if (timeMs === positionMs) this.#core.counts.late++
   }
@@ -337,7 +350,10 @@ export class ShuffleTask implements Task {
     return after(running, this.#putOff, left)
   }
 
-  /** The pair of a join can be too large for the state. A step has few of those, so they need not wait. */
+  /**
+   * Moves emitted values to the backlog. If one is too large for the state, as the pair of a join can be, all run at once
+   * instead: one step has few such pairs.
+   */
   readonly #putOff = (_: unknown, left: readonly Emitted[]): Pending => {
     const texts = left.map(({ value }) => frozenIfPossible(value))
     if (texts.includes(undefined)) return each(left, this.#runEmitted)
@@ -348,7 +364,7 @@ export class ShuffleTask implements Task {
     return undefined
   }
 
-  /** A step that throws fails this value alone. The operator's state stays, because nothing is wrong with it. */
+  /** Takes an emitted value through the steps. A step that throws fails only this value, and the operator's state stays. */
   readonly #runEmitted = ({ run, key, timeMs, positionMs, value }: Emitted): Pending => {
     this.#origin.watermarkMs = positionMs
     return this.#attempt(

@@ -10,7 +10,9 @@ import { type Run, runOf } from './steps.ts'
 import { invalid, timeOf } from './values.ts'
 import { SourceTime } from './watermarks.ts'
 
-/** Covers the clocks of other workers, and brokers that hear of a new partition late. */
+/**
+ * A margin in the promise of a new partition, for the clocks of other workers and for brokers that hear of the partition late.
+ */
 const promiseSlackMs = 60_000
 
 /** Decodes the records of a source partition, gives them their event time, and takes them through the steps. */
@@ -24,9 +26,12 @@ export class SourceTask implements Task {
   readonly #time: SourceTime
   readonly #codec: ValueCodec
   readonly #run: Run
-  /** A blank line of a file holds nothing that could be lost, so it stops no program. Dead letters can take it. */
+  /**
+   * True if blank records are skipped. A blank line of a file holds nothing that could be lost, so it must not stop a program.
+   * With a dead-letter topic, it goes there instead.
+   */
   readonly #skipsBlanks: boolean
-  /** The source has gained this partition, and the task has not seen the clock yet. */
+  /** True if the source has gained this partition since the first start, until the task's first `advance` tells it the time. */
   #isNewcomer: boolean
 
   constructor(options: TaskOptions, { node }: SourceStage) {
@@ -101,7 +106,10 @@ export class SourceTask implements Task {
     return { ...output, reliesOnCount: outbox.markCount > markCount || isTimedTable(this.#node) }
   }
 
-  /** Receivers have not waited for a new partition, so their watermarks can be as far ahead as the time of a record can. */
+  /**
+   * Sets `promisedMs` of all routes, for a new partition. Receivers have not waited for it, so their watermarks can be as far
+   * ahead as the time of any record can.
+   */
   #promise(timeMs: number): void {
     for (const route of this.#core.outbox.routes) route.promisedMs = timeMs
   }
@@ -138,7 +146,9 @@ export class SourceTask implements Task {
   }
 }
 
-/** With a key, an empty value may have been meant as a tombstone. */
+/**
+ * Whether the record has no key and only white space as its value. With a key, an empty value may have been meant as a tombstone.
+ */
 function isBlank({ key, value }: KafkaRecord): boolean {
   return key === undefined && value?.every(isSpace) === true
 }

@@ -15,21 +15,21 @@ const beyondAscii = /[\u0080-\uffff]/
 /** A store with the writes since the last drain on top. Its keys are Latin-1 strings, which sort like their bytes. */
 export class State {
   pendingBytes = 0
-  /** Of all values that were ever read or written: a measure of work. */
+  /** The total size of all values that were ever read or written, as a measure of work. */
   touchedBytes = 0
   readonly #store: Store
-  /** A deleted key has the empty text, which no value is. */
+  /** The writes since the last drain. A deleted key has the empty text, which is no valid value. */
   readonly #written = new Map<string, string>()
   /** Written keys that the store does not have. If they are deleted again, the changelog never sees them. */
   readonly #created = new Set<string>()
-  /** The entries of `keysInStore`, which are about to be read. */
+  /** The values of the keys that `keysInStore` has returned, which are about to be read. */
   readonly #scanned = new Map<string, Uint8Array>()
 
   constructor(store: Store) {
     this.#store = store
   }
 
-  /** Of the entries that it holds until the next drain. */
+  /** The number of writes that wait for the next drain. */
   get pendingCount(): number {
     return this.#written.size
   }
@@ -47,7 +47,10 @@ export class State {
     }
   }
 
-  /** Returns whether it replaces a value of this commit. `isNew`: the caller knows that the key has no value. */
+  /**
+   * Sets a key, and returns whether that replaces a value written since the last drain. `isNew`: the caller knows that the key
+   * has no value.
+   */
   set(key: string, value: string, isNew = false): boolean {
     const old = this.#written.get(key)
     if (isNew && old === undefined) this.#created.add(key)
@@ -63,7 +66,7 @@ export class State {
     else this.#written.set(key, '')
   }
 
-  /** As of the last drain. */
+  /** Returns the first `countMax` keys in [first, end), as of the last drain. */
   keysInStore(first: string, end: string, countMax: number): string[] {
     return this.#store.range(bytesFromLatin1(first), bytesFromLatin1(end), countMax).map(({ key, value }) => {
       const text = latin1FromBytes(key)
@@ -104,7 +107,7 @@ export class GreatestTime {
   }
 }
 
-/** The key of a record as a part of a key of the state. */
+/** Encodes the key of a record for use in a key of the state: its UTF-8 bytes as a Latin-1 string. */
 export function toStored(key: string): string {
   return beyondAscii.test(key) ? latin1FromBytes(utf8Encode(key)) : key
 }
@@ -113,21 +116,21 @@ export function fromStored(key: string): string {
   return beyondAscii.test(key) ? textOf(bytesFromLatin1(key)) : key
 }
 
-/** Sorts like the number, which is whole and below 2^52. */
+/** Returns a text of fixed length that sorts like the number, which must be whole and below 2^52. */
 export function sortable(count: number): string {
-  // In two halves, because V8 converts a small integer many times faster.
+  // The number is converted in two halves, because V8 converts a small integer many times faster.
   const high = Math.floor(count / 0x1000_0000)
   return high.toString(16).padStart(6, '0') + ((count - high * 0x1000_0000) | 0).toString(16).padStart(7, '0')
 }
 
 export const sortableLength = 13
 
-/** UTF-8. For ASCII, the native encoder is several times slower. */
+/** Returns the text as UTF-8. ASCII takes a short cut, because the native encoder is several times slower for it. */
 export function bytesOf(text: string): Uint8Array {
   return beyondAscii.test(text) ? utf8Encode(text) : bytesFromLatin1(text)
 }
 
-/** Undefined if the bytes are not UTF-8. */
+/** Returns the text of UTF-8 bytes, or undefined if they are not valid. */
 export function decoded(bytes: Uint8Array): string | undefined {
   const text = latin1FromBytes(bytes)
   return beyondAscii.test(text) ? utf8Decode(bytes) : text

@@ -27,7 +27,10 @@ import {
   timeMsMax,
 } from './values.ts'
 
-/** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
+/**
+ * A result that is further ahead of the clock gets the current time as its timestamp. The end of a batch job closes windows that
+ * end in the future, and brokers may refuse such a timestamp.
+ */
 const timestampAheadMsMax = 600_000
 
 /** Takes a value through steps, up to the outbox. */
@@ -36,11 +39,14 @@ export type Run = (value: unknown, element: Element) => Pending
 /** The times of a task. */
 export interface Origin {
   readonly nowMs: number
-  /** Of the source partition before the record in hand. Behind a shuffle: the position of the value in hand. */
+  /** In a source task, the watermark before the current record. After a shuffle, the position of the current value. */
   readonly watermarkMs: number
 }
 
-/** A handler may change its value, so all branches but the last get a copy. */
+/**
+ * Returns the function that takes a value through an outlet. A handler may change its value, so all branches but the last get a
+ * copy.
+ */
 export function runOf(outlet: Outlet, outbox: Outbox, origin: Origin): Run {
   const runs = outlet.map((step, i): Run => {
     const run = runOfStep(step, outbox, origin)
@@ -53,7 +59,7 @@ export function runOf(outlet: Outlet, outbox: Outbox, origin: Origin): Run {
   return (value, element) => each(runs, call, value, element)
 }
 
-/** Returns the result of `add` or `merge`. */
+/** Returns the result of `add` or `merge`, and throws if it is undefined. */
 export function checkedTotal(total: unknown): unknown {
   if (total === undefined) throw invalid('the function of an aggregate must return the new value')
   return total
@@ -71,7 +77,7 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
       outbox.publish({
         topic,
         key,
-        // A handler or codec may fill its bytes again.
+        // The bytes are copied, because a handler or codec may reuse its buffer.
         value: typeof encoded === 'object' ? copyBytes(encoded as Uint8Array) : (encoded as string),
         headers: source && inheritedHeaders(source, key, encoded),
         timestamp,
@@ -149,7 +155,7 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
   const combine: Run = (value, element) => {
     let paneMs = 0
     if (operator.kind === 'window') {
-      // A record that a receiver may find late travels alone, because a combined one could not be told from the others.
+      // A record that a receiver may find late is sent alone, because it could not be told from the others once combined.
       const endMs = firstEndOf(operator.windows, element.timeMs)
       if (endMs <= origin.watermarkMs || endMs <= route.promisedMs) return send(value, element)
       paneMs = floorTo(route.stage.grid, element.timeMs)
@@ -166,13 +172,16 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
   return (value, element) => run(value, element)
 }
 
-/** Each combined part begins with `initial()`, and the number of parts depends on timing. */
+/**
+ * Whether merging two initial values gives the initial value. Only then may records be combined: each combined part begins with
+ * `initial()`, and the number of parts depends on timing.
+ */
 async function isInitialNeutral(fold: Fold): Promise<boolean> {
   const initial = (): unknown => copyOf(fold.initial())
   try {
     return isSameFrozen(await fold.merge?.(initial(), initial()), initial())
   } catch {
-    // A function that needs totals with records tells nothing, and not to combine is always right.
+    // A `merge` that fails on initial values proves nothing, and not to combine is always right.
     return false
   }
 }

@@ -9,11 +9,11 @@ import { itemKinds, type KeyedOperator, type Scope } from './operator.ts'
 import { fromStored, sortable, sortableLength, toStored } from './state.ts'
 import { thaw } from './values.ts'
 
-/** One step ends at either. */
+/** One step of matching ends when it has looked at this many partners, or at this much of their text. */
 const partnersMax = 32
 const partnersLengthMax = 64 * 1024
 
-/** The values of a record's timer. */
+/** The values of a record's timer. The first timer closes the record, and the second removes it. */
 const closes = '0'
 const expires = '1'
 
@@ -22,11 +22,14 @@ interface Queue {
   readonly first: number
   readonly end: number
   readonly open: number
-  /** The timers of a queue fire in its order, so none is set from an earlier time than this. */
+  /**
+   * The greatest position in the queue. The timers of a queue must fire in its order, so a new one counts from this time at the
+   * earliest.
+   */
   readonly lastMs: number
 }
 
-/** State of version 1 has no times. Such a record matches all others while it is open. */
+/** A record in a queue. In state of version 1 it has no times, and then matches all others while it is open. */
 interface Buffered {
   readonly isUnmatched: boolean
   readonly timeMs: number | undefined
@@ -68,14 +71,17 @@ export function streamJoinOperator(
     return { isUnmatched, timeMs: Number(time), positionMs: Number(position), text }
   }
 
-  /** Call it when a record has got a result. */
+  /** Marks a record as matched, so that it gets no unmatched result. Call it when the record has got a result. */
   function settle(id: string, { isUnmatched, positionMs }: Buffered): void {
     if (!isUnmatched) return
     state.set(`j${id}`, `m${state.get(`j${id}`)?.slice(1)}`)
     if (positionMs !== undefined) pending.delete(positionMs, id)
   }
 
-  /** Pairs a record with the other side's from `first` on. If those are many, the rest becomes the first item of the agenda. */
+  /**
+   * Pairs a record with the other side's records in [first, end). If they are too many for one step, the rest becomes the first
+   * item of the agenda.
+   */
   function match(id: string, atMs: number, first: number, end: number): undefined {
     const [side, stored] = [sideOf(id), storedKeyOf(id)]
     const own = recordOf(id)

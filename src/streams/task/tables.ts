@@ -19,31 +19,37 @@ const finalMs = timeMsMax + 1
 
 interface Row {
   readonly timeMs: number
-  /** Frozen, so empty for a tombstone. */
+  /** The value as the text of `freeze`, which is empty for a tombstone. */
   readonly value: string
-  /** The origin of the value, the right side of a join, or a total that differs from its result. */
+  /**
+   * A second field, which depends on the operator: the sender of the value, the right side of a join, or a total that differs
+   * from its result.
+   */
   readonly other: string
 }
 
-/** The frozen value of a key in a stage with `isTable`. */
+/** Returns the value of a key in a stage with `isTable`, as the text of `freeze`, or undefined if there is no row. */
 export function readRow(store: Store, key: string): string | undefined {
   return rowOf(new State(store), key)?.value || undefined
 }
 
 /**
- * The last value of each key. Within a partition the order decides, as in a compacted topic, and a key's time never falls.
+ * Keeps the last value of each key. Within a partition the order decides, as in a compacted topic, and a key's time never falls.
  * Between partitions the later time wins, so a tombstone stays until the watermark has passed it.
  *
  * Keys move when their topic gains partitions. Where the table's own times cannot order two records then, their timestamps do.
- * No watermark covers those, so such a tombstone is remembered beyond it.
+ * No watermark covers timestamps, so such a tombstone is remembered beyond it.
  */
 export function latestOperator(scope: Scope): KeyedOperator {
   const { state, isOrdered } = scope
   const rows = new Rows(scope, ({ value }) => thaw(value))
-  /** Has the position of the last record of a key and sender that waits. */
+  /** Returns the state key that holds the position of the last held record of a key and sender. */
   const keyOfHeld = ({ key, sender }: KeyedEntry): string => `o${sortable(sender)}${toStored(key)}`
   const expired = new ExpiredTombstones(state)
-  /** For a key without a row. If its tombstone may have been lost, the entry is taken and counted as late. */
+  /**
+   * Whether a remembered tombstone supersedes the entry, whose key has no row. If such a tombstone may have been lost, the entry
+   * is accepted and counted as late.
+   */
   function isDeleted(entry: KeyedEntry): boolean {
     const { key, text, writtenMs = Number.POSITIVE_INFINITY } = entry
     const slot = expired.find(key, writtenMs)
@@ -92,7 +98,7 @@ function replaces({ sender, timeMs, writtenMs = -1, text }: KeyedEntry, old: Row
   return ((hasTombstone ? byWriting || byTime : byTime || byWriting) || bySender) > 0
 }
 
-/** -1: its sender told no timestamp, which all do once the topic has grown. */
+/** Returns the timestamp of the row's record, or -1 if its sender sent none. All senders do once the topic has grown. */
 function writtenMsOf({ other }: Row): number {
   return Number(other.split('@')[1] ?? -1)
 }
@@ -114,7 +120,9 @@ export function aggregateOperator(scope: Scope, fold: Fold): KeyedOperator {
   }
 }
 
-/** The pair of a key depends only on the last value of each side, and so not on the order in which they arrive. */
+/**
+ * Joins two tables. The pair of a key depends only on the last value of each side, and so not on the order in which they arrive.
+ */
 export function tableJoinOperator(scope: Scope, join: JoinKind): KeyedOperator {
   const rows = new Rows(scope, ({ value: left, other: right }) => {
     const isPair = { inner: left && right, left, outer: left || right }[join]
@@ -132,7 +140,10 @@ export function tableJoinOperator(scope: Scope, join: JoinKind): KeyedOperator {
   }
 }
 
-/** Writes rows, and emits their changes: each if the table is ordered, else the last of a commit or of a batch job. */
+/**
+ * Writes rows, and emits their changes: every change if the table is ordered, and otherwise only the last of a commit or of a
+ * batch job.
+ */
 class Rows {
   readonly #scope: Scope
   readonly #valueOf: (row: Row) => unknown

@@ -7,13 +7,14 @@ import type { Mark, ShuffleTime } from './watermarks.ts'
  * Decides what is due in a task behind a shuffle, and how far time has passed for its receivers.
  *
  * An item is due when the watermark is beyond it. Idle input moves no watermark, so the last records before a pause would wait
- * for the next one. They are released instead, except into sessions, which emit nothing before their end.
+ * for the next one. Instead they are _released_: processed ahead of the watermark. The exception is sessions, which emit nothing
+ * before their end.
  */
 export class Timeline {
   readonly agenda: Agenda
   readonly expiries: Agenda
   readonly pending: Agenda
-  /** Of `process` in time order: the greatest position that it has held. Later timers are not released. */
+  /** For `process` in time order, the greatest position of a record that it has held. Idle input releases no later timers. */
   heldMs: number | undefined
   readonly #node: KeyedNode
   readonly #time: ShuffleTime
@@ -40,15 +41,17 @@ export class Timeline {
       return this.expiries.takeBefore(time.watermarkMs)
     const endMs = Math.max(time.watermarkMs, this.#releaseEndMs())
     const item = this.agenda.takeBefore(endMs)
-    // A tombstone outlasts the rows that are due. Idle input ends it too, because a table's own time may stand still.
+    // A table's tombstones expire only after all due rows. Idle input expires them too, because a table's own time may stand
+    // still.
     if (isTable && item === undefined) return this.expiries.takeBefore(endMs)
-    // A join tolerates records that are older than those it has taken. The others rely on the order of time.
+    // A released item moves the watermark for operators that rely on the order of time. Joins do not: they tolerate older
+    // records.
     const keepsOrder = isOrdered && operator.kind !== 'lookup' && operator.kind !== 'stream-join'
     if (item !== undefined && keepsOrder) time.watermarkMs = Math.max(time.watermarkMs, item.timeMs)
     return item
   }
 
-  /** Time has passed for the receivers only as far as this task has done what was due. */
+  /** Returns the mark for the receivers. Time has passed for them only as far as this task has done what was due. */
   mark(): Mark {
     const { idleUntilMs, inputEndMs } = this.#time
     const { kind } = this.#node.operator

@@ -1,19 +1,19 @@
 import { crc32c } from '../../base/util/index.ts'
 import { bytesOf, GreatestTime, type State } from './state.ts'
 
-/** Part of the format. */
+/** The number of slots. It is part of the stored format. */
 const slotCount = 65_536
 
 export interface Tombstone {
   readonly timeMs: number
-  /** Its sender, `@`, and the timestamp of its record. */
+  /** The tombstone's sender, `@`, and the timestamp of its record. */
   readonly other: string
 }
 
 interface Slot {
-  /** Undefined: the slot has that of another key, or none. */
+  /** The key's tombstone. Undefined if the slot has that of another key, or none. */
   readonly tombstone: Tombstone | undefined
-  /** The greatest timestamp of the tombstones that it has lost. */
+  /** The greatest timestamp of the tombstones that other keys have displaced from the slot. */
   readonly lostMs: number
 }
 
@@ -23,7 +23,7 @@ interface Slot {
  */
 export class ExpiredTombstones {
   readonly #state: State
-  /** Of their timestamps. A row that was written later needs no look at its slot. */
+  /** The greatest timestamp of all these tombstones. A row that was written later needs no lookup of its slot. */
   readonly #greatest: GreatestTime
 
   constructor(state: State) {
@@ -39,7 +39,7 @@ export class ExpiredTombstones {
     this.#greatest.raise(writtenMs)
   }
 
-  /** For a record with this timestamp. Undefined: it is younger than all. */
+  /** Returns the key's slot for a record with this timestamp, or undefined if the record is younger than all tombstones. */
   find(key: string, writtenMs: number): Slot | undefined {
     if (writtenMs > this.#greatest.timeMs) return undefined
     const [lost = -1, , time, other = '', owner] = this.#fieldsOf(key)

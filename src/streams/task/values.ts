@@ -6,19 +6,19 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 
-/** With its key, a value fits into the largest record that Kafka takes by default. */
+/** The largest value. With its key, it fits into the largest record that Kafka takes by default. */
 const valueBytesMax = 900_000
 const keyBytesMax = 1_000
-/** What one record causes cannot be split between commits, so it has to fit into memory. */
+/** The limit for the output of one record. That cannot be split between commits, so it has to fit into memory. */
 const causedBytesMax = 32 * 1024 * 1024
-/** It also ends the walk through a value that contains itself. */
+/** The deepest nesting of a value. The limit also ends the walk through a value that contains itself. */
 const depthMax = 200
 const bare = 'Object without prototype'
 /** The end of the year 9999. */
 export const timeMsMax = 253_402_300_799_999
 
 /**
- * The text of a value in state and shuffle records. It has no tab and no line break.
+ * Serializes a value to its text in state and shuffle records. It has no tab and no line break.
  *
  *     text   = '' (undefined) | JSON | '!' tagged
  *     tagged = JSON in which each array begins with a tag: [a, item...] [m, [a, key, value]...] (Map) [s, item...] (Set)
@@ -35,7 +35,7 @@ export function freeze(value: unknown): string {
   return text
 }
 
-/** The order of fields does not count. */
+/** Whether `freeze` would give both values the same text, apart from the order of fields. */
 export function isSameFrozen(a: unknown, b: unknown): boolean {
   const sorted = (_: string, field: unknown): unknown =>
     classOf(field) === 'Object'
@@ -86,25 +86,25 @@ export function thaw(text: string): unknown {
   return text[0] === '!' ? untag(JSON.parse(text.slice(1))) : JSON.parse(text)
 }
 
-/** Returns the key of a record that is about to be shuffled. */
+/** Returns the key of a record that is about to be shuffled, and throws if it is missing or too long. */
 export function checkedKey(key: string | undefined): string {
   if (key === undefined) throw invalid('the record has no key')
   if (exceeds(key, keyBytesMax)) throw invalid(`the key has more than ${keyBytesMax} bytes`)
   return key
 }
 
-/** Reads what a key function has returned. */
+/** Converts the result of a key function to a key. */
 export function keyOf(given: unknown): string {
   if (typeof given === 'string' && given.isWellFormed()) return given
   if (typeof given === 'bigint' || (typeof given === 'number' && Math.abs(given) <= Number.MAX_SAFE_INTEGER))
     return String(given)
-  // Different ids may have been rounded to it.
+  // Such a number is refused, because different ids may have been rounded to it.
   if (Number.isFinite(given)) throw invalid(`the key ${given} is too large to be exact; use text or a bigint`)
   const what = typeof given === 'string' ? 'half of a surrogate pair' : kindOf(given)
   throw invalid(`a key must be text or a number, not ${what}`)
 }
 
-/** Reads an event time. A text needs a zone, because workers may differ in theirs. */
+/** Converts an event time to milliseconds. A text needs a time zone, because workers may differ in theirs. */
 export function timeOf(given: unknown): number {
   let timeMs = Number.NaN
   if (typeof given === 'number' || typeof given === 'bigint' || builtInOf(given) === 'Date')
@@ -114,7 +114,7 @@ export function timeOf(given: unknown): number {
     /^\d{4}-\d\d-\d\d$|:\d\d(\.\d+)? ?(Z|GMT|UTC|[+-]\d\d:?\d\d)$/i.test(given)
   )
     timeMs = Date.parse(given)
-  // The rarer forms take longer to read.
+  // The rarer forms of a time are tried last, because they take longer to parse.
   if (Number.isNaN(timeMs) && typeof given === 'string') timeMs = Date.parse(readZonedTime(given))
   if (timeMs >= 0 && timeMs <= timeMsMax) return Math.floor(timeMs)
   const rule = 'milliseconds since 1970 up to the year 9999, a Date, or an ISO text with a zone'
@@ -125,7 +125,7 @@ export function invalid(text: string): QuorateError {
   return new QuorateError('invalid-argument', text)
 }
 
-/** Leaves out contents, which may be secret. */
+/** Describes a value for an error message. It leaves out the contents, which may be secret. */
 export function kindOf(given: unknown): string {
   return given === undefined || given === null || typeof given === 'number'
     ? String(given)
@@ -136,7 +136,7 @@ function exceeds(text: string, bytesMax: number): boolean {
   return text.length * 3 > bytesMax && utf8Encode(text).length > bytesMax
 }
 
-/** Not by `instanceof`: test runners give a program its own globals. */
+/** Returns the name of a value's class. It avoids `instanceof`, because test runners give a program its own globals. */
 function classOf(value: unknown): string {
   if (typeof value !== 'object' || value === null) return builtInOf(value)
   const prototype = Object.getPrototypeOf(value)

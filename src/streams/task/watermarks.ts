@@ -3,15 +3,15 @@ import type { SourceNode } from '../plan/index.ts'
 
 /** The mark of an idle partition moves in these steps. */
 const idleStepMs = 1_000
-/** When all senders were idle and one gets records, the others have this long to say that they have got some too. */
+/** When all senders were idle and one gets records, the others have this long to report that they have got some too. */
 const wakeMs = 2_000
 
 /** What a task tells its receivers about time. */
 export interface Mark {
   readonly watermarkMs: number
-  /** The task is idle, so receivers need not wait for it, up to this time. */
+  /** Set while the task is idle. Receivers need not wait for it up to this time. */
   readonly idleUntilMs?: number | undefined
-  /** All sources before the task have ended, and this is their greatest event time. */
+  /** Set once all sources before the task have ended. It is their greatest event time. */
   readonly inputEndMs?: number | undefined
 }
 
@@ -24,12 +24,15 @@ export class SourceTime {
   /** The greatest event time. */
   latestMs: number = Number.NEGATIVE_INFINITY
   nowMs = 0
-  /** The clock at the last record. */
+  /** The wall clock at the last record. */
   readMs = 0
   hasEnded = false
   readonly #node: TimeOptions
   readonly #isBatch: boolean
-  /** Only time at the end of the partition counts. While a broker is away, producers hold records that are about to arrive. */
+  /**
+   * How long the partition has had no records. Only time at its known end counts: while a broker is away, producers hold records
+   * that are about to arrive.
+   */
   #silenceMs = 0
   #atEndMs: number | undefined
   #idle: (Mark & { readonly nowMs: number }) | undefined
@@ -39,7 +42,7 @@ export class SourceTime {
     this.#isBatch = isBatch
   }
 
-  /** A batch job has its whole input, so none of it is late. */
+  /** The watermark that follows from the records. A batch job has none before its end, so that none of its input is late. */
   get watermarkMs(): number {
     return this.#isBatch ? Number.NEGATIVE_INFINITY : this.latestMs - this.#node.delayMs
   }
@@ -50,7 +53,8 @@ export class SourceTime {
   }
 
   onRecord(timeMs: number): void {
-    // A table whose rows change while its time stands still would hold back its joins for ever.
+    // A record that does not advance a table's time does not end its idleness. Otherwise a table whose rows change while its time
+    // stands still would hold back its joins for ever.
     if (this.#node.isTable && timeMs <= this.latestMs) return
     this.readMs = this.nowMs
     if (timeMs > this.latestMs) this.latestMs = timeMs
@@ -59,7 +63,10 @@ export class SourceTime {
     this.#idle = undefined
   }
 
-  /** A watermark that follows the clock does not jump to it, so a pause in old data closes few windows. */
+  /**
+   * Tracks idleness. A watermark that follows the clock moves at its speed but does not jump to it, so a pause in old data closes
+   * few windows.
+   */
   onClock(nowMs: number, isAtEnd: boolean): void {
     if (this.#isBatch) return
     if (isAtEnd) this.#silenceMs += Math.max(0, nowMs - (this.#atEndMs ?? nowMs))
@@ -73,30 +80,30 @@ export class SourceTime {
 }
 
 interface Sender {
-  /** It can move the watermark, and not only hold it back. */
+  /** True if the sender can move the watermark, and not only hold it back. */
   readonly setsTime: boolean
-  /** A source has gained its partition. */
+  /** True if the sender's partition is one that its source has gained since the first start. */
   readonly isAdded: boolean
 }
 
 /** The time of a task behind a shuffle: the least watermark of its active senders, or the greatest if all are idle. */
 export class ShuffleTime {
-  /** It never decreases. */
+  /** The watermark, which never decreases. */
   watermarkMs: number = Number.NEGATIVE_INFINITY
   /** No active sender has a record before this time to send. It is beyond the watermark while the input is idle. */
   quietUntilMs: number = Number.NEGATIVE_INFINITY
-  /** By their numbers, each with its last mark. */
+  /** The senders by their numbers, each with its last mark. */
   readonly #senders = new Map<number, Sender & { mark: Mark }>()
   #heldUntilMs = Number.NEGATIVE_INFINITY
 
-  /** By the numbers of their senders. */
+  /** The last marks, indexed by the numbers of their senders. */
   get marks(): (Mark | undefined)[] {
     const marks: Mark[] = []
     for (const [number, { mark }] of this.#senders) marks[number] = mark
     return [...marks]
   }
 
-  /** Undefined unless all senders are idle. */
+  /** The least `idleUntilMs` of all senders, or undefined unless all are idle. */
   get idleUntilMs(): number | undefined {
     let leastMs = Number.POSITIVE_INFINITY
     for (const { mark } of this.#senders.values()) {
@@ -107,7 +114,7 @@ export class ShuffleTime {
     return leastMs
   }
 
-  /** Undefined unless all senders know theirs. */
+  /** The greatest `inputEndMs` of all senders, or undefined unless all have one. */
   get inputEndMs(): number | undefined {
     let greatestMs = Number.NEGATIVE_INFINITY
     for (const { mark } of this.#senders.values()) {
@@ -122,7 +129,7 @@ export class ShuffleTime {
     return this.#senders.has(number)
   }
 
-  /** The watermark waits for this sender from now on. */
+  /** Adds a sender, for which the watermark waits from now on. */
   add(number: number, sender: Sender, mark: Mark): void {
     this.#senders.set(number, { ...sender, mark })
   }
@@ -146,7 +153,7 @@ export class ShuffleTime {
     this.watermarkMs = Math.max(this.watermarkMs, Math.min(leastMs, greatestMs))
   }
 
-  /** All senders are idle, or are new and have had no record. */
+  /** Whether all senders are idle, or are new and have had no record. */
   #isAsleep(): boolean {
     for (const { mark, isAdded } of this.#senders.values())
       if (mark.idleUntilMs === undefined && !(isAdded && mark.watermarkMs === noMark.watermarkMs))

@@ -4,7 +4,10 @@ import { after, each } from './pending.ts'
 import { fromStored, toStored } from './state.ts'
 import { checkCausedSize } from './values.ts'
 
-/** The total of an open window is an item of the agenda at its last millisecond, so it needs no timer besides. */
+/**
+ * Aggregates over windows. The total of an open window is an item of the agenda at its last millisecond, so it needs no separate
+ * timer.
+ */
 export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Windows): KeyedOperator {
   const { sizeMs, stepMs } = windows
   return {
@@ -39,7 +42,10 @@ export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Win
   }
 }
 
-/** Records come in the order of their positions, so a key has one open session, and sessions never have to be merged. */
+/**
+ * Aggregates over sessions. Records come in the order of their positions, so a key has one open session, and sessions never have
+ * to be merged.
+ */
 export function sessionOperator({ state, agenda, emit }: Scope, fold: Fold, gapMs: number): KeyedOperator {
   const sessionOf = (stored: string): string[] => state.get(`s${stored}`)?.split('\t') ?? []
   return {
