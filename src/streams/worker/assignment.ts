@@ -1,20 +1,20 @@
 import { present } from '../../base/util/index.ts'
 
-/** What a worker has of each task, by the name of the task. */
+/** What a worker has of the tasks, which are given by name. */
 export interface Holdings {
-  /** It had them in its last generation. */
+  /** The tasks that the worker had in its last generation. */
   readonly running: readonly string[]
-  /** It has older state of them. */
+  /** The tasks of which it has a store, perhaps with older state. */
   readonly stored: readonly string[]
-  /** Its last one, if it has had any. */
+  /** The number of its last generation, if it has had one. */
   readonly generation?: number | undefined
-  /** Those of `running` that it has stopped, so that they can move. */
+  /** The tasks of `running` that it has stopped, so that they can move. */
   readonly released?: readonly string[]
 }
 
 export interface Share {
   readonly tasks: string[]
-  /** Those of them that the worker has to release. The next rebalance moves them. */
+  /** The tasks that the worker has to release. The next rebalance moves them. */
   readonly leaving: string[]
 }
 
@@ -32,7 +32,8 @@ export function shareTasks(
   stages: readonly (readonly string[])[],
   workers: ReadonlyMap<string, Holdings>,
 ): ReadonlyMap<string, Share> {
-  // A worker that has missed generations names tasks that others have got since.
+  // The claim from the latest generation wins, because a worker that has missed generations names tasks that others have got
+  // since.
   const holders = new Map<string, string>()
   const byAge = [...workers].sort(([, left], [, right]) => (left.generation ?? 0) - (right.generation ?? 0))
   for (const [id, { running }] of byAge) for (const task of running) holders.set(task, id)
@@ -58,8 +59,8 @@ export function shareTasks(
 }
 
 /**
- * Returns the tasks of each worker. `stages` has the tasks of each stage. Their numbers differ by at most one between workers, in
- * each stage and in total, because stages differ in their load. Within that, a task goes where its state is.
+ * Returns the tasks of each worker. `stages` has the tasks of each stage. The numbers of tasks differ by at most one between
+ * workers, in each stage and in total, because stages differ in their load. Within that, a task goes where its state is.
  */
 export function assignTasks(
   stages: readonly (readonly string[])[],
@@ -76,7 +77,7 @@ function assignStage(tasks: readonly string[], seats: readonly Seat[]): void {
   const share = Math.floor(tasks.length / seats.length)
   const hasSpare = (held: ReadonlySet<string>): number =>
     Number(tasks.filter((task) => held.has(task)).length > share)
-  // The first ones get a task more than the others.
+  // The first workers in this order get one task more than the others.
   const places = seats
     .map((seat) => ({ seat, room: share, claim: 2 * hasSpare(seat.running) + hasSpare(seat.stored) }))
     .sort((left, right) => left.seat.assigned.length - right.seat.assigned.length || right.claim - left.claim)

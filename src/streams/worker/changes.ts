@@ -29,19 +29,20 @@ import { secondChangelog } from './ownership.ts'
 import type { Reading } from './scan.ts'
 
 const pollMs = 500
-/** The coordinator needs a moment to notice that a session is over. */
+/** A margin on the session timeout, because the coordinator needs a moment to notice that a session is over. */
 const sessionSlackMs = 2_000
 
 /** The version of a program that its state belongs to. */
 export interface Past {
   readonly last: Entry
   readonly changes: readonly Change[]
-  /** Undefined only if the stages are those of the plan. */
+  /** The fingerprint of that version. It is undefined only if the version has the stages of the plan. */
   readonly fingerprint: string | undefined
 }
 
 /**
- * Returns the plan with the change as the last one of its layout. Undefined: another worker has recorded a version meanwhile.
+ * Returns the plan and its layout, whose last change is this one. Returns undefined if another worker has recorded a version
+ * meanwhile.
  * Errors: those of `prepareTopics`, `invalid-argument` if the state does not fit, or if workers of the earlier version run.
  */
 export async function prepareChange(
@@ -90,13 +91,16 @@ export async function prepareChange(
   return { plan, layout: { ...layout, changes: [...changes, change] } }
 }
 
-/** Call it when the change from `recorded` counts. It also deletes the offsets of removed stages, whose lag would only grow. */
+/**
+ * Tells the user of the change from `recorded`, and deletes the offsets of removed stages, whose lag would only grow. Call it
+ * once the change is recorded and counts.
+ */
 export async function announceChange(
   { client }: Reading,
   { plan, link }: WorkerSettings,
   recorded: Outline,
 ): Promise<void> {
-  // The worker's own warnings are thinned out, and these come only once.
+  // This uses the link's `warn`: the worker's own drops some warnings, and these are given only once.
   const warn = (text: string): void => link.warn(`program ${plan.name}: ${text}`)
   const { added, removed } = changeBetween(recorded, outlineOf(plan))
   if (added.length > 0) {
@@ -117,9 +121,11 @@ export async function announceChange(
 }
 
 /**
- * Waits for the sessions of workers that have just died. False: the members may be of a version that was recorded meanwhile.
+ * Resolves with true when the group has no members, and waits for the sessions of workers that have just died. Resolves with
+ * false if another version was recorded meanwhile, to which the members may belong.
  *
- * Exactness does not rest on this, but on the group and the checkpoints. It keeps a refused worker from recording a change.
+ * Exactly-once processing does not rest on this check, but on the group and the checkpoints. It only keeps a worker that would be
+ * refused from recording a change.
  */
 async function othersHaveStopped(
   client: KafkaClient,
@@ -146,7 +152,7 @@ function topicsOf(plan: Plan, stages: Outline, topics: readonly ClusterTopic[]):
   return topics.filter(({ name }) => names.includes(name))
 }
 
-/** The topic of a source stage. */
+/** Returns the topic of a source stage, or undefined for another stage. */
 function sourceOf(stage: Outline[number]): string | undefined {
   return isSource(stage) ? stage.name.slice('from-'.length) : undefined
 }

@@ -4,32 +4,32 @@ import type { Store } from '../task/index.ts'
 
 /** The key of the checkpoint in a changelog and in a store. The keys of tasks begin with a letter. */
 export const checkpointKey: Uint8Array = Uint8Array.of(0xff)
-/** Compaction keeps a tombstone this long, unless an operator has changed that. */
+/** Compaction keeps a tombstone this long, unless an administrator has changed the topic's setting. */
 export const tombstoneMs = 86_400_000
 const format = 1
 const ownersMax = 4
 
 /**
- * Where a task stands. Each commit writes it twice: as the last record for the changelog, and as the metadata of the offset. So
- * each of the two shows whether the other is complete. The bytes are in docs/internals/formats/streams.md.
+ * The committed progress of a task. Each commit writes it twice: as the last record for the changelog, and as the metadata of the
+ * offset. So each of the two shows whether the other is complete. The bytes are in docs/internals/formats/streams.md.
  */
 export interface Checkpoint {
   /** The fingerprint of the program and the partition counts of its first start. */
   readonly program: string
   /** The id of the input topic. */
   readonly input: string
-  /** Its partitions, if it has gained some. */
+  /** The partition count of the input, if it has gained partitions. */
   readonly grownCount?: number | undefined
-  /** The next record of the input. */
+  /** The offset of the next record of the input. */
   readonly offset: number
   /** The last workers that have committed for the task, the latest first, each with the number of its last commit. */
   readonly owners: readonly [Owner, ...Owner[]]
-  /** The wall clock of the worker. */
+  /** The wall clock of the worker at the commit. */
   readonly atMs: number
-  /** Undefined unless it is finite. */
+  /** The task's watermark, or undefined if that is infinite. */
   readonly watermarkMs?: number | undefined
   readonly isFinished: boolean
-  /** Records since the first start. */
+  /** The number of late records since the first start. `deadLetters` counts from then too. */
   readonly late: number
   readonly deadLetters: number
 }
@@ -40,7 +40,7 @@ export function writeCheckpoint(checkpoint: Checkpoint): string {
   return JSON.stringify({ quorateStreams: format, ...checkpoint })
 }
 
-/** Undefined: no worker has written this text. Error `format-unsupported`. */
+/** Parses a checkpoint. Returns undefined if no worker has written this text. Error `format-unsupported`. */
 export function readCheckpoint(text: string | undefined): Checkpoint | undefined {
   if (text?.startsWith('{"quorateStreams":') !== true) return undefined
   const { quorateStreams, ...checkpoint } = JSON.parse(text)
@@ -53,18 +53,18 @@ export function checkpointIn(store: Store): Checkpoint | undefined {
   return bytes && readCheckpoint(utf8Decode(bytes))
 }
 
-/** Undefined: it is another record. */
+/** Returns the checkpoint in a record of a changelog, or undefined if it is another kind of record. */
 export function checkpointOfRecord({ key, value }: ReceivedRecord): Checkpoint | undefined {
   if (key === undefined || value === undefined || compareBytes(key, checkpointKey) !== 0) return undefined
   return readCheckpoint(utf8Decode(value))
 }
 
-/** The commits of a task count from 1. */
+/** Returns the number of a checkpoint's commit, or 0 without one. The commits of a task count from 1. */
 export function commitOf(checkpoint: Checkpoint | undefined): number {
   return checkpoint?.owners[0][1] ?? 0
 }
 
-/** False if either is missing. */
+/** Whether both checkpoints are of the same commit by the same worker. False if either is missing. */
 export function isSameCommit(left: Checkpoint | undefined, right: Checkpoint | undefined): boolean {
   return left !== undefined && left.owners[0][0] === right?.owners[0][0] && commitOf(left) === commitOf(right)
 }
@@ -78,7 +78,7 @@ export function nextOwners(last: Checkpoint | undefined, worker: string): Checkp
 /**
  * Whether the rest of the changelog turns a store at `local` into the state at `committed`. Not if the cluster was restored
  * from a backup and has another history since, or if compaction may have removed tombstones that the store has not seen.
- * It keeps them for `keptMs`.
+ * Compaction keeps them for `keptMs`.
  */
 export function leadsTo(
   local: Checkpoint,

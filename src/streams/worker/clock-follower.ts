@@ -3,15 +3,16 @@ import type { Plan } from '../plan/index.ts'
 import type { Processing } from './processing.ts'
 
 /**
- * Lets a test clock wait for a program. Each look commits all that the tasks can do, which carries the time and the records one
- * stage further. A watermark that follows the clock never rests, so the looks are counted.
+ * Lets a test clock wait for a program. Each call of `look` commits all that the tasks can do, which carries the time and the
+ * records one stage further. A watermark that follows the clock never rests, so the program counts as done after one look for
+ * each stage.
  */
 export class ProgramFollower implements ClockFollower {
   begunCount = 0
   readonly #plan: Plan
   readonly #clock: TestClock
   readonly #processing: () => Processing | undefined
-  /** The time and the ends of the sources when the count began. */
+  /** The offset of the clock and the ends of the sources when `#lookCount` last began to count. */
   #since = ''
   #lookCount = 0
 

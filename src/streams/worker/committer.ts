@@ -11,19 +11,22 @@ export interface CommitterParts {
   readonly settings: WorkerSettings
   readonly layout: Layout
   readonly producer: TransactionalProducer
-  /** That of the producer. It is free between two transactions. */
+  /** The client of the producer. It is free for other requests between two transactions. */
   readonly commitClient: KafkaClient
-  /** The part of the largest size that a transaction may have. A failure halves it, or a slow network would fail them all. */
+  /**
+   * The fraction of `waitingBytesMax` that a transaction may have. A failure halves it, because on a slow network all large ones
+   * would fail.
+   */
   readonly pace: { share: number }
-  /** When the first of the commits began that have failed since the last success. */
+  /** The start of the first commit that has failed since the last success. */
   readonly commits: { failingSinceMs: number | undefined }
 }
 
 const commitIntervalMsDefault = 100
-/** The output that waits for a transaction, as memory. As much again may be in the one that is under way. */
+/** The limit for the memory of output that waits for a transaction. As much again may be in the transaction under way. */
 const waitingBytesMax = 4 * 1024 * 1024
 const shareMin = 1 / 128
-/** A commit waits this long for a handler. After that, its task joins the next one. */
+/** A commit waits this long for a running handler. After that, the handler's task joins the next commit. */
 const drainMsMax = 20
 /** The last commit waits this long for the end of a rebalance. */
 const generationMsMax = 2_000
@@ -32,8 +35,8 @@ const generationMsMax = 2_000
  * Commits the offsets, changelogs and output of all runners in one transaction after the other. Runners go on meanwhile, on state
  * that is not committed yet. That is safe because a failed commit ends them all: nothing that was built on it can commit.
  *
- * The exception is a transaction that a new generation has overtaken. It is aborted for certain, and is repeated before any
- * other, for the runners that the worker keeps.
+ * The exception is a transaction that fails because the group has a new generation. It is aborted for certain, and is repeated
+ * before any other, for the runners that the worker keeps.
  */
 export class Committer {
   readonly #settings: WorkerSettings
@@ -44,11 +47,11 @@ export class Committer {
   readonly #commits: CommitterParts['commits']
   readonly #runners: ReadonlyMap<string, Runner>
   readonly #deliveries = new Map<string, Delivery>()
-  /** Undefined while no transaction may begin. */
+  /** The generation in which transactions commit. Undefined while none may begin. */
   #tenure: Tenure | undefined
-  /** Of the transaction that has to be repeated. */
+  /** The contributions of the transaction that a new generation has aborted, and that has to be repeated. */
   #overtaken: readonly Contribution[] = []
-  /** Those who wait for the next commit. */
+  /** The callers of `flush` that wait for the next commit. */
   readonly #flushes: (() => void)[] = []
   #waitingBytes = 0
   #transaction: Promise<void> = Promise.resolve()
@@ -86,13 +89,19 @@ export class Committer {
     return this.#transaction
   }
 
-  /** The tenure must have the task of each runner, and no other worker may have committed for it since the runner began. */
+  /**
+   * Lets transactions begin again. The tenure must have the task of each runner, and no other worker may have committed for such
+   * a task since its runner began.
+   */
   resume(tenure: Tenure): void {
     this.#tenure = tenure
     this.#hurry?.()
   }
 
-  /** Ends these runners, and tries to commit their work. It waits this long for their handlers, while the others commit. */
+  /**
+   * Ends these runners, and tries to commit their work. It waits up to `handlersMs` for their handlers, while the other runners
+   * commit.
+   */
   async release(runners: readonly Runner[], handlersMs: number): Promise<void> {
     await this.#drain(runners, handlersMs, true)
     await this.flush()
@@ -106,7 +115,10 @@ export class Committer {
     })
   }
 
-  /** Ends after `finish` or `abandon`, with no transaction under way. Errors: those of the producer and of the stores. */
+  /**
+   * Commits at each interval, until `finish` or `abandon`. It ends with no transaction under way. Errors: those of the producer
+   * and of the stores.
+   */
   async run(): Promise<void> {
     const { link, commitIntervalMs = commitIntervalMsDefault } = this.#settings
     for (let dueMs = link.time.monotonicMs() + commitIntervalMs; this.#end === undefined;) {
@@ -121,7 +133,7 @@ export class Committer {
     if (this.#end !== 'abandoned') await this.#commitLast(this.#end.handlersMs)
   }
 
-  /** One more commit follows. It waits this long for handlers. */
+  /** Makes `run` end after one more commit, which waits up to `handlersMs` for running handlers. */
   finish(handlersMs: number): void {
     this.#end ??= { handlersMs }
     this.#hurry?.()
@@ -142,7 +154,7 @@ export class Committer {
     }
   }
 
-  /** False: it has to wait for `resume`. */
+  /** Commits the output of all runners. Returns false if it has to wait for `resume`. */
   async #commit(): Promise<boolean> {
     const repeated = (): Contribution[] => this.#overtaken.filter(({ runner }) => !runner.isDropped)
     if (!(await this.#attempt(repeated))) return false
@@ -180,7 +192,10 @@ export class Committer {
     return true
   }
 
-  /** Each task commits its offset, even an unchanged one: that fences the worker, and makes the next owner wait. */
+  /**
+   * Runs one transaction. Each task commits its offset, even an unchanged one: that fences the worker, and makes the next owner
+   * wait.
+   */
   async #transact(contributions: readonly Contribution[], tenure: Tenure): Promise<void> {
     const { plan, bounds } = this.#settings
     if (bounds === undefined) await this.#confirmSizes(contributions)
@@ -230,7 +245,7 @@ export class Committer {
     if (known !== undefined) return known
     const { plan, bounds, compression = 'none' } = this.#settings
     const topic = bounds !== undefined && plan.outputs.includes(name) ? bounds.topicOf(name) : name
-    // The producer sets the timeout.
+    // The timeout is 0, because the producer sets its own.
     const delivery = { topic, codec: compressionCodec[compression], timeoutMs: 0 }
     this.#deliveries.set(name, delivery)
     return delivery

@@ -7,17 +7,17 @@ export const sessionMsDefault = 10_000
 
 export interface WorkerSettings {
   readonly link: KafkaLink
-  /** Its name is that of the consumer group, and begins the transactional ids. */
+  /** The plan. Its name is that of the consumer group, and the prefix of the transactional ids. */
   readonly plan: Plan
-  /** The worker closes them. */
+  /** The stores for the tasks. The worker closes them. */
   readonly stores: StateStores
-  /** Makes it a worker of a batch job. */
+  /** The input of a batch job. It is set only for a worker of such a job. */
   readonly bounds?: Bounds | undefined
-  /** Of new shuffle topics. Default: as many as the largest source has. */
+  /** The partition count of new shuffle topics. Default: as many as the largest source has. */
   readonly partitions?: number | undefined
-  /** Of the topics that the worker creates. Default: that of the cluster. */
+  /** The replication factor of the topics that the worker creates. Default: that of the cluster. */
   readonly replicas?: number | undefined
-  /** For all records that the worker writes. */
+  /** The compression of all records that the worker writes. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   readonly commitIntervalMs?: number | undefined
   /** After this time, the others take the tasks of a silent worker, and its open transaction is aborted. */
@@ -32,39 +32,39 @@ export interface WorkerSettings {
 
 /** The input of a batch job. */
 export interface Bounds {
-  /** The offsets to read in a partition of a source, by its real name. */
+  /** Returns the offsets to read in a partition of a source. `topic` is a result of `topicOf`. */
   rangeOf(topic: string, partition: number): { readonly start: number; readonly end: number }
   /** Whether a record of a source belongs to the input. */
   keeps(record: ReceivedRecord): boolean
-  /** The real name of a source or an output. */
+  /** Returns the topic that the job really uses for a source or an output, which may be a staged one. */
   topicOf(name: string): string
 }
 
 /** What all workers of a program have committed. */
 export interface ProgramStatus {
-  /** The sums of all tasks. */
+  /** The sum of the lags of all tasks. `lateRecords` and `deadLetters` are such sums too. */
   readonly lag: number
   readonly lateRecords: number
   readonly deadLetters: number
-  /** The least one of the source partitions that have one. */
+  /** The least watermark of the source partitions that have one. */
   readonly watermarkMs: number | undefined
   readonly tasks: readonly TaskStatus[]
 }
 
 export interface TaskStatus {
   readonly stage: string
-  /** Its input. */
+  /** The input topic of the task. */
   readonly topic: string
   readonly partition: number
-  /** The next record to process. */
+  /** The offset of the next record to process. */
   readonly offset: number
-  /** The offsets from there to the end of the input. Transactions take some for their markers. */
+  /** The number of offsets from `offset` to the end of the input. Transactions take some for their markers. */
   readonly lag: number
   readonly watermarkMs: number | undefined
   readonly lateRecords: number
   readonly deadLetters: number
-  /** Only tasks of batch jobs finish. */
+  /** True when the task has finished, which only tasks of batch jobs do. */
   readonly isFinished: boolean
-  /** What this worker does with it. Undefined: nothing. */
+  /** What this worker does with the task. Undefined if it does not have it. */
   readonly here: 'restoring' | 'running' | undefined
 }

@@ -4,7 +4,10 @@ import { isQuorateError, messageOf, present, QuorateError, shareClass } from '..
 import { type ClusterTopic, type KafkaClient, setPartitionCount } from '../../kafka/client/index.ts'
 import { onceKnown } from './topics.ts'
 
-/** The client waits a little longer than `ms` for a silent broker. */
+/**
+ * A query of several brokers that takes `ms` is slow, and is not repeated for `pauseMs`. The client waits a little longer than
+ * `ms` for a silent broker.
+ */
 const slowSurvey = { ms: 400, pauseMs: 30_000 } as const
 
 /** A source has more partitions than the tasks know. What they have not committed is void. */
@@ -17,7 +20,7 @@ shareClass(SourceGrowth, 'SourceGrowth')
 
 /**
  * Confirms the partition counts of sources. It asks several brokers, because one that is cut off from the others reports the old
- * count. A silent broker would hold up each commit, so after a slow survey only the best informed one is asked for a while.
+ * count. A silent broker would hold up each commit, so after a slow query only the best informed one is asked for a while.
  */
 export class SizeCheck {
   readonly #client: KafkaClient
@@ -28,8 +31,9 @@ export class SizeCheck {
   }
 
   /**
-   * Error `SourceGrowth`. Call it after tasks have read their records, and before they commit a watermark: a partition that is
-   * missing then is younger than all those records, so the watermark has not overtaken it.
+   * Throws `SourceGrowth` if a source has more partitions than given. Call it after tasks have read their records, and before
+   * they commit a watermark: a partition that is missing then is younger than all those records, so the watermark has not
+   * overtaken it.
    */
   async confirm(sources: readonly ClusterTopic[]): Promise<void> {
     if (sources.length === 0) return
@@ -57,7 +61,7 @@ export async function growTopic(
   if (topic.partitions.length >= count) return topic
   let cause = 'the brokers do not show them'
   await setPartitionCount(client, topic.name, count).catch((error: unknown) => {
-    // Usually another worker was faster.
+    // This error usually means that another worker has added the partitions first.
     if (!isQuorateError(error, 'invalid-argument')) throw error
     cause = messageOf(error)
   })

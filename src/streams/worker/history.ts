@@ -7,15 +7,15 @@ import { QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { hasSameOrder, hasSameStages, type Outline, swapBetween } from '../plan/index.ts'
 
 export interface Entry {
-  /** The id of a changelog. It ties the entry to its state, so it stops counting when that is deleted. */
+  /** The topic id of a changelog. It ties the entry to its state, so the entry stops counting when that state is deleted. */
   readonly state: string
   readonly outline: Outline
-  /** The last time that the program gained or lost stages. Entries that only have other handlers repeat it. */
+  /** The last change in which the program gained or lost stages. Later entries that only have other handlers repeat it. */
   readonly change?: Change | undefined
 }
 
 export interface Change {
-  /** It counts from 1. */
+  /** The number of the change, from 1. */
   readonly number: number
   readonly from: { readonly state: string; readonly fingerprint: string }
   readonly fingerprint: string
@@ -25,7 +25,7 @@ export interface Change {
   readonly retired: readonly string[]
 }
 
-/** The entries that count for this state and these stages, in a program that has never gained or lost any. */
+/** Returns the entries that count for this state and these stages, in a program that has never gained or lost stages. */
 export function countingOutlines(entries: readonly Entry[], { state, outline }: Entry): Entry[] {
   const counting: Entry[] = []
   for (const entry of entries) {
@@ -37,7 +37,10 @@ export function countingOutlines(entries: readonly Entry[], { state, outline }: 
   return counting
 }
 
-/** The entries that count, from the first change of the newest state on. Of two changes of one version, the first counts. */
+/**
+ * Returns the entries that count, from the first change of the newest state on. If two changes start from one version, the first
+ * counts.
+ */
 export function countingChanges(entries: readonly Entry[]): Entry[] {
   let counting: Entry[] = []
   for (const entry of entries) {
@@ -50,7 +53,7 @@ export function countingChanges(entries: readonly Entry[]): Entry[] {
   return counting
 }
 
-/** Each once, in their order. */
+/** Returns the changes in these entries, each once, in their order. */
 export function changesOf(counting: readonly Entry[]): Change[] {
   const changes = counting.flatMap(({ change }) => change ?? [])
   return changes.filter(({ number }, i) => number !== changes[i - 1]?.number)
@@ -66,7 +69,7 @@ export function writeEntry(entry: Entry): Uint8Array {
   return utf8Encode(JSON.stringify({ quorateOutline: entry.change === undefined ? 1 : 2, ...entry }))
 }
 
-/** Undefined: no worker has written it. Error `format-unsupported`. */
+/** Parses an entry. Returns undefined if no worker has written the record. Error `format-unsupported`. */
 export function readEntry(value: Uint8Array | undefined): Entry | undefined {
   const text = value && utf8Decode(value)
   if (text?.startsWith('{"quorateOutline":') !== true) return undefined

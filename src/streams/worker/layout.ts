@@ -16,7 +16,7 @@ import { isForeign, isSourceOrOutput, queryTopics, secondChangelog, settingsOf }
 import { lastRecords, type Reading } from './scan.ts'
 import { ensureTopic, findTopics, onceKnown, topicIfAny } from './topics.ts'
 
-/** One partition of a stage. `topic` is the real name of its input. */
+/** Identifies a task, which is one partition of a stage. `topic` is the topic that it really reads. */
 export interface TaskPlace extends TopicPartition {
   readonly name: string
   readonly stage: Stage
@@ -31,9 +31,9 @@ export interface Layout {
   readonly hasQueryTopics: boolean
   /** The least time for which a changelog keeps its tombstones. */
   readonly tombstonesKeptMs: number
-  /** Changes with the program and with the partition counts of its first start. */
+  /** A hash of the program, and of the partition counts of its first start. */
   readonly fingerprint: string
-  /** Each time that the program has gained or lost stages. */
+  /** The changes in which the program has gained or lost stages, oldest first. */
   readonly changes: readonly Change[]
 }
 
@@ -42,11 +42,11 @@ export interface Prepared {
   readonly layout: Layout
 }
 
-/** Of a change that is not recorded yet. */
+/** What a change of the program adds, while that change is not recorded yet. */
 interface Additions {
   /** The names of the stages whose topics may be created. */
   readonly stages: readonly string[]
-  /** That of the keyed stages which the program has had so far. */
+  /** The partition count of the keyed stages that the program has had so far. */
   readonly shuffleCount: number | undefined
 }
 
@@ -79,7 +79,8 @@ export async function prepareTopics(
     settings.partitions ??
     Math.max(...sources.map(({ partitions }) => partitions.length))
   const checkpoints = await checkpointsInGroup(client, plan)
-  // Offsets expire. A changed program must still be refused before one of its tasks commits, and a deleted topic not be created.
+  // The recorded fingerprint is also looked up in the changelogs, because offsets expire. A changed program must still be refused
+  // before one of its tasks commits, and a deleted topic must not be created again.
   const recorded =
     additions === undefined
       ? (changes.at(-1)?.fingerprint ??
@@ -147,12 +148,12 @@ export async function prepareTopics(
         changelog: { topic, partition },
       }))
     const tasks = placesIn(changelog.name, 0, firstCount)
-    // The input of a batch job was fixed before.
+    // A batch job ignores added partitions, because its input was fixed before.
     if (addedCount === 0 || bounds !== undefined) return { topics: [input, changelog], tasks }
     const name = secondChangelog(plan, stage.topic)
     if (plan.stages.some((other) => other.changelog === name))
       throw takenName(plan, name, 'belongs to one of its operators')
-    // The new tasks have no checkpoint that would stop them in another topic of that name.
+    // The id of the source is checked here, because the new tasks have no checkpoint that would show that it was created again.
     const last =
       checkpoints.find(({ topic }) => topic === input.name) ?? (await lastCheckpoint(reading, changelog))
     if (last !== undefined && last.input !== input.id) throw replacedTopic(plan, input.name)
@@ -184,7 +185,10 @@ export async function prepareTopics(
   }
 }
 
-/** `counts` are the partitions of the changelogs. A program that returns to earlier stages gets a new fingerprint. */
+/**
+ * Returns the fingerprint of a program. `counts` are the partition counts of its changelogs. `changeCount` gives a new
+ * fingerprint also to a program that returns to earlier stages.
+ */
 export function fingerprintOf(signature: string, counts: readonly number[], changeCount: number): string {
   return hashOf(signature) + hashOf(counts.join()) + (changeCount === 0 ? '' : `-${changeCount}`)
 }
@@ -193,12 +197,14 @@ export function hasSignature(fingerprint: string, signature: string): boolean {
   return fingerprint.startsWith(hashOf(signature))
 }
 
-/** The changelog whose id an entry of these stages has. It does not depend on their order. */
+/**
+ * Returns the changelog whose topic id is the `state` of an entry with these stages. The choice does not depend on their order.
+ */
 export function stateTopicOf(plan: Plan, stages: Outline): string {
   return present(stages.map(({ name }) => `${plan.name}.${name}.changelog`).sort()[0], 'a plan has a stage')
 }
 
-/** Undefined: no task of the program has committed. */
+/** Returns the checkpoint of some task of the program, or undefined if none has committed. */
 export async function anyCheckpoint(reading: Reading, plan: Plan): Promise<Checkpoint | undefined> {
   return (await checkpointsInGroup(reading.client, plan))[0] ?? (await checkpointInChangelogs(reading, plan))
 }
@@ -222,12 +228,15 @@ async function checkpointInChangelogs(reading: Reading, plan: Plan): Promise<Che
   return undefined
 }
 
-/** Of any of its partitions. */
+/** Returns the last checkpoint of any one partition of the changelog. */
 async function lastCheckpoint(reading: Reading, changelog: ClusterTopic): Promise<Checkpoint | undefined> {
   return (await lastRecords(reading, changelog)).flatMap((record) => checkpointOfRecord(record) ?? [])[0]
 }
 
-/** Returns both topics, or none if one is the user's. The program can run without them. */
+/**
+ * Creates the two topics for queries and returns them. Returns none if one of them is the user's: the program can run without
+ * them.
+ */
 async function prepareQueryTopics(
   reading: Reading,
   { plan, replicas }: Settings,
@@ -270,7 +279,7 @@ export async function checkTopics(
   return result
 }
 
-/** The partitions that the input of a stage had at the program's first start. */
+/** Returns the partition count that the input of a stage had at the program's first start. */
 export function firstCountOf(layout: Layout, input: string): number {
   const { stage } = present(
     layout.tasks.find((place) => place.stage.topic === input),

@@ -28,11 +28,11 @@ import {
 export interface Restored {
   readonly place: TaskPlace
   readonly store: StateStore
-  /** Undefined before the first commit. */
+  /** The task's last checkpoint. Undefined before its first commit. */
   readonly checkpoint: Checkpoint | undefined
-  /** The next record of its input. */
+  /** The offset of the next record of its input. */
   readonly offset: number
-  /** The group's offset has this checkpoint. Otherwise it has expired, or an operator has moved it. */
+  /** True if the group's offset has this checkpoint. Otherwise the offset has expired, or an administrator has moved it. */
   readonly isInGroup: boolean
 }
 
@@ -48,11 +48,11 @@ const lookAgainMs = 200
 
 /** The stores of a worker's tasks. They stay open over rebalances and failed commits, and never hold what is not committed. */
 export class LocalState {
-  /** The worker replaces it when a source has grown. */
+  /** The current layout. The worker replaces it when a source has grown. */
   layout: Layout
   readonly #settings: WorkerSettings
   readonly #open = new Map<string, StateStore>()
-  /** Their restore was interrupted, so their checkpoint says nothing. */
+  /** The tasks whose restore is under way or was interrupted, so that the checkpoint in their store says nothing. */
   readonly #partial = new Set<string>()
 
   constructor(settings: WorkerSettings, layout: Layout) {
@@ -60,7 +60,7 @@ export class LocalState {
     this.layout = layout
   }
 
-  /** Closes the stores of all other tasks. */
+  /** Closes the stores of all tasks but these. */
   async keepOnly(places: readonly TaskPlace[]): Promise<void> {
     for (const [name, store] of this.#open) {
       if (places.some((place) => place.name === name)) continue
@@ -71,8 +71,8 @@ export class LocalState {
   }
 
   /**
-   * Calls `restored` for each task as soon as it is. Closing `client` ends the work. Errors: `data-damaged` if a changelog lacks
-   * records, `invalid-argument` if the state belongs to another program or input.
+   * Restores the tasks' stores, and calls `restored` for each task as soon as it is ready. Closing `client` ends the work.
+   * Errors: `data-damaged` if a changelog lacks records, `invalid-argument` if the state belongs to another program or input.
    */
   async restore(
     client: KafkaClient,
@@ -119,8 +119,8 @@ export class LocalState {
   }
 
   /**
-   * Yields each task at the end of its changelog. That end lies behind all open transactions: one of a dead worker hides the
-   * committed records that follow it, until it is aborted.
+   * Applies the changelogs to the stores, and yields each task at the end of its changelog. That end lies after all open
+   * transactions, because one of a dead worker hides the committed records that follow it until it is aborted.
    */
   async *#readChangelogs(client: KafkaClient, tasks: readonly Restoring[]): AsyncGenerator<Restoring> {
     const positions = tasks.map(({ place, store }) => ({ ...place.changelog, offset: store.offset }))
@@ -155,7 +155,10 @@ export class LocalState {
     }
   }
 
-  /** The changelog says where a task continues, even if its offset has expired. An operator may move the offset forward. */
+  /**
+   * Checks a restored task, and finds the offset at which it continues. The changelog tells that even if the group's offset has
+   * expired. An administrator may move the offset forward, but not back.
+   */
   async #check(client: KafkaClient, { place, store, committed }: Restoring): Promise<Restored> {
     const { plan } = this.#settings
     const checkpoint = checkpointIn(store)
@@ -198,7 +201,10 @@ export function isSame(left: TopicPartition, right: TopicPartition): boolean {
   return left.partition === right.partition && left.topic === right.topic
 }
 
-/** Confirms that a partition lacks an offset. A server that has just become its leader may say so wrongly. */
+/**
+ * Whether a partition really lacks an offset. It asks again after a pause, because a server that has just become the leader may
+ * say so wrongly.
+ */
 export async function isMissing(client: KafkaClient, position: Position): Promise<boolean> {
   await sleep(client.time, lookAgainMs)
   const [first = 0] = await findOffsets(client, [position], offsetAt.start)

@@ -5,7 +5,7 @@ import type { WorkerSettings } from './contract.ts'
 import { changedProgram, type Layout, type TaskPlace } from './layout.ts'
 import { isSame } from './local-state.ts'
 
-/** A task that moves pauses until all workers have heard of the rebalance. */
+/** Heartbeats are frequent, because a task that moves pauses until all workers have heard of the rebalance. */
 const heartbeatMs = 500
 
 /** The tasks of a worker in one generation of its group. No other worker can commit for them in that generation. */
@@ -13,7 +13,7 @@ export interface Tenure {
   readonly generation: number
   readonly memberId: string
   readonly places: readonly TaskPlace[]
-  /** Those of them that another worker is to get. This one commits them a last time, and then calls `end`. */
+  /** The tasks of `places` that another worker is to get. This worker commits them a last time, and then calls `end`. */
   readonly leaving: readonly TaskPlace[]
   /** Resolves when the worker has to join again. It can still commit until all workers have done that. */
   readonly ended: Promise<void>
@@ -48,12 +48,12 @@ export class Membership {
     })
   }
 
-  /** Its tasks in its last generation. */
+  /** The worker's tasks in its last generation. */
   get places(): readonly TaskPlace[] {
     return this.#last?.places ?? []
   }
 
-  /** Joins the group if the last tenure has ended. Errors: those of `GroupMember.join`. */
+  /** Returns the current tenure, and joins the group first if the last one has ended. Errors: those of `GroupMember.join`. */
   current(): Promise<Tenure> {
     this.#current ??= this.#join().catch((error: unknown) => {
       this.#current = undefined
@@ -62,13 +62,16 @@ export class Membership {
     return this.#current
   }
 
-  /** Call it when the layout has more tasks. The next tenure is then of a rebalance in which this worker knew them. */
+  /**
+   * Ends the current tenure, so that the next one comes from a rebalance in which this worker knows all tasks. Call it when the
+   * layout has more tasks.
+   */
   async renew(): Promise<void> {
     const tenure = await this.#current?.catch(() => undefined)
     tenure?.end()
   }
 
-  /** Never rejects: the others then wait for the end of its session. */
+  /** Leaves the group. It never rejects: after a failure, the others wait for the end of this worker's session. */
   async leave(): Promise<void> {
     await this.#member.leave().catch(() => undefined)
   }
@@ -98,7 +101,10 @@ export class Membership {
     return this.#last
   }
 
-  /** They differ after each generation, so the coordinator answers each join with a rebalance. */
+  /**
+   * Returns what this worker reports when it joins. That differs after each generation, so the coordinator answers each join with
+   * a rebalance.
+   */
   #holdings(): Holdings {
     return {
       running: namesOf(this.places),

@@ -30,7 +30,7 @@ export class OutlineLog {
     return await this.#entries(topic)
   }
 
-  /** Returns all entries afterwards. `read` must have accepted the topic. */
+  /** Appends an entry, and returns all entries afterwards. `read` must have accepted the topic before. */
   async add(entry: Entry): Promise<Entry[]> {
     const { client } = this.#reading
     const [name, replicas] = [this.#topic, this.#settings.replicas]

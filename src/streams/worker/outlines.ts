@@ -28,7 +28,9 @@ import { OutlineLog } from './outline-log.ts'
 import type { Reading } from './scan.ts'
 import { topicIfAny } from './topics.ts'
 
-/** An outline is written again only if another worker has recorded another version at the same moment. */
+/**
+ * The most attempts to record an outline. One is repeated only if another worker has recorded another version at the same moment.
+ */
 const attemptsMax = 3
 
 /**
@@ -40,7 +42,7 @@ export async function prepareProgram(reading: Reading, settings: WorkerSettings)
   const outline = outlineOf(given)
   const doubt = doubtAbout(outline)
   if (doubt !== undefined) throw new QuorateError('invalid-argument', `program ${given.name}: ${doubt}`)
-  // The journal has the outline of a batch job.
+  // A batch job records no outline here, because its journal has it.
   if (bounds !== undefined) return { plan: given, layout: await prepareTopics(reading, settings) }
 
   const log = new OutlineLog(reading, settings)
@@ -72,7 +74,7 @@ export async function prepareProgram(reading: Reading, settings: WorkerSettings)
   )
 }
 
-/** The version that the present state belongs to. Undefined: there is no state, or no outline of it. */
+/** Returns the version that the present state belongs to, or undefined if there is no state, or no outline of it. */
 async function findPast(
   reading: Reading,
   { plan }: WorkerSettings,
@@ -93,7 +95,7 @@ async function findPast(
   const same = await recordedFor(outline)
   if (same !== undefined) return { last: same, changes: [], fingerprint: undefined }
 
-  // A checkpoint has only a hash of its program, which tells it among the candidates.
+  // A checkpoint has only a hash of its program, so the program is searched among the candidates by that hash.
   const fingerprint = (await anyCheckpoint(reading, plan))?.program
   if (fingerprint === undefined || hasSignature(fingerprint, plan.signature)) return undefined
   const candidates = [...entries.map((entry) => entry.outline), ...smallPartsOf(outline)]

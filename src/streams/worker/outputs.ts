@@ -10,8 +10,8 @@ const lasting: ReadonlyMap<string, string> = new Map([
 const compacted: ReadonlyMap<string, string> = new Map([['cleanup.policy', 'compact']])
 
 /**
- * Creates the outputs that are missing. A row of a table is published only when it changes, and nothing brings back a dead letter
- * or a late record, so none of these expires.
+ * Creates the outputs that are missing. Those for tables, dead letters and late records do not expire: a row of a table is
+ * published only when it changes, and nothing brings back a dead letter or a late record.
  */
 export async function prepareOutputs(
   client: KafkaClient,
@@ -27,14 +27,17 @@ export async function prepareOutputs(
   await Promise.all(plan.outputs.map(prepare))
 }
 
-/** Compaction would drop the records of a stream that shares its topic with a table. */
+/**
+ * Returns the settings of a sink's topic. It is compacted only if all its writers are tables: compaction would drop a stream's
+ * records.
+ */
 function settingsOfSink({ sinks }: Plan, name: string): ReadonlyMap<string, string> {
   const writers = sinks.filter(({ topic }) => topic === name)
   if (writers.every(({ isTable }) => isTable)) return compacted
   return writers.some(({ isTable }) => isTable) ? lasting : new Map()
 }
 
-/** It leaves a topic as it is if that has a retention of its own. */
+/** Turns off the retention of a topic, unless the topic has a retention or cleanup setting of its own. */
 async function keepForEver(client: KafkaClient, name: string): Promise<void> {
   const settings = await onceKnown(client, () => topicConfiguration(client, name))
   if (!settings.some((setting) => setting.isOwn && lasting.has(setting.name)))

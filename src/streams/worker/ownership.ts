@@ -7,19 +7,22 @@ import { checkpointOfRecord, tombstoneMs } from './checkpoint.ts'
 import { firstRecords, lastRecords, type Reading, type ScannedRecord } from './scan.ts'
 import { onceKnown } from './topics.ts'
 
-/** It is also the last part of the topic's name. */
+/** The kind of an internal topic, which is also the last part of its name. */
 export type TopicKind = 'shuffle' | 'changelog' | 'outlines' | 'questions' | 'answers'
 
 interface Signs {
-  /** They are part of the format: topics that exist are known by them. */
+  /**
+   * The settings with which workers create the topic. They are part of the format, because existing topics are recognised by
+   * them.
+   */
   readonly settings: Readonly<Record<string, string>>
   /** Whether workers can have written this as the first record of a partition. */
   canBeFirst(record: ScannedRecord): boolean
-  /** Default: as for the first. */
+  /** The same test for the last record. Default: `canBeFirst`. */
   canBeLast?(record: ScannedRecord): boolean
 }
 
-/** Only closed segments are deleted or compacted. */
+/** Segments are small, because only closed segments are deleted or compacted. */
 const stageSettings = { 'segment.bytes': `${64 * 1024 * 1024}`, 'message.timestamp.type': 'CreateTime' }
 const querySettings = {
   'segment.bytes': `${16 * 1024 * 1024}`,
@@ -29,7 +32,7 @@ const querySettings = {
 
 const signsOf: Readonly<Record<TopicKind, Signs>> = {
   shuffle: {
-    // Workers delete what they have processed.
+    // There is no retention, because workers delete what they have processed.
     settings: { ...stageSettings, 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' },
     canBeFirst: ({ isTransactional, value }) => isTransactional && /^\d+\t\d+[/\t\n]/.test(textOf(value)),
   },
@@ -73,7 +76,10 @@ export function internalTopics(plan: Plan): ReadonlyMap<string, TopicKind> {
   return topics
 }
 
-/** For the partitions that a source has gained. Its name is as long as that of the first. */
+/**
+ * Returns the name of the changelog for the partitions that a source has gained. It is as long as the name of the first
+ * changelog.
+ */
 export function secondChangelog({ name }: Plan, source: string): string {
   return `${name}.more-${source}.changelog`
 }
@@ -82,7 +88,10 @@ export function outlineTopic({ name }: Plan): string {
   return `${name}.outlines`
 }
 
-/** A program with tables has them, unless it runs as a batch job. They hold nothing that must last. */
+/**
+ * Returns the topics for the requests and responses of queries. A program with tables has them, unless it runs as a batch job.
+ * They hold nothing that must last.
+ */
 export function queryTopics({ name }: Plan): { readonly questions: string; readonly answers: string } {
   return { questions: `${name}.questions`, answers: `${name}.answers` }
 }
@@ -95,7 +104,9 @@ export function settingsOf(kind: TopicKind): ReadonlyMap<string, string> {
   return new Map(Object.entries(signsOf[kind].settings))
 }
 
-/** False also if an operator has changed one of the workers' settings since. */
+/**
+ * Whether a topic has the settings with which a worker creates it. False also if an administrator has changed one of them since.
+ */
 export async function wasCreatedByWorker(
   client: KafkaClient,
   name: string,
@@ -107,7 +118,7 @@ export async function wasCreatedByWorker(
   )
 }
 
-/** Who has written a topic, by the first and the last committed record of each partition. */
+/** Returns who has written a topic, judged by the first and the last committed record of each partition. */
 export async function writerOf(
   reading: Reading,
   topic: ClusterTopic,

@@ -18,17 +18,17 @@ import { isMissing, isSame, type LocalState, type Restored } from './local-state
 import { followsDirectly, type Membership, type Tenure } from './membership.ts'
 import { Runner, type RunnerHost } from './runner.ts'
 
-/** What lasts as long as the worker. */
+/** The parts that last as long as the worker. */
 export interface WorkerParts extends CommitterParts {
-  /** It changes only between one `Processing` and the next. */
+  /** The current layout. It changes only between one `Processing` and the next. */
   layout: Layout
   readonly workerId: string
-  /** To be forked. */
+  /** The client for general requests, from which parts that need their own connections fork theirs. */
   readonly client: KafkaClient
   readonly state: LocalState
   warn(text: string): void
   sawLate(place: TaskPlace): void
-  /** The worker now runs or restores these tasks. */
+  /** Called with the tasks that the worker runs or restores from now on. */
   assigned(places: readonly TaskPlace[]): void
 }
 
@@ -43,31 +43,34 @@ export const handlerTimeoutMsDefault = 60_000
 const releaseMs = 1_000
 const watchIntervalMs = 500
 const prefetchBytes = 2 * 1024 * 1024
-/** A partition that is resumed waits for the fetch that is under way. */
+/** The longest wait of a fetch. It is short, because a partition that is resumed waits for the fetch that is under way. */
 const fetchWaitMs = 200
-/** The records that wait for handlers, in all tasks. Each task may exceed its share by one batch. */
+/** The limit for the records that wait for handlers, in all tasks together. Each task may exceed its share by one batch. */
 const queuedBytesMax = 16 * 1024 * 1024
 
 /**
  * Runs the tasks of a worker: restores them, reads their input, and commits. A task runs through all rebalances that leave it
- * here. This ends at the first failure of any part, and the next one begins from what is committed.
+ * here. A `Processing` ends at the first failure of any part, and the next one begins from what is committed.
  */
 export class Processing {
-  /** The tasks that it runs or restores. */
+  /** The tasks that are running or being restored. */
   places: readonly TaskPlace[] = []
   readonly #parts: WorkerParts
   readonly #membership: Membership
   readonly #client: KafkaClient
-  /** Its fetches must not wait behind the long polls of the input. Closing it ends the restore. */
+  /**
+   * The client of the current restore, whose fetches must not wait behind the long polls of the input. Closing it ends the
+   * restore.
+   */
   #restoreClient: KafkaClient | undefined
-  /** One restore after the other opens and closes stores. It never rejects. */
+  /** The chain of restores, which run one after the other because they open and close stores. It never rejects. */
   #restoring: Promise<void> = Promise.resolve()
-  /** By the key of their input. */
+  /** The runners, by the `keyOf` of their input partition. */
   readonly #runners = new Map<string, Runner>()
   readonly #committer: Committer
   readonly #host: RunnerHost
   readonly #reader: RecordReader
-  /** Their queues are full. */
+  /** The runners whose input is paused because their queues are full. */
   readonly #paused = new Set<Runner>()
   readonly #timers = new Set<Timer>()
   #failure: { readonly error: unknown } | undefined
@@ -115,7 +118,10 @@ export class Processing {
     return !this.#isOver && this.#runners.has(keyOf(place))
   }
 
-  /** For a test clock. Commits if each task has fed all its input, and resolves with the ends of the sources. Else undefined. */
+  /**
+   * Serves a test clock. If each task has fed all its input, it commits and resolves with the end offsets of the sources.
+   * Otherwise it resolves with undefined.
+   */
   async catchUp(): Promise<readonly number[] | undefined> {
     const hasTasks = this.#restoreClient !== undefined && this.places.every((place) => this.isRunning(place))
     if (!hasTasks) return undefined
@@ -140,7 +146,10 @@ export class Processing {
     return isCommitted && !this.#isOver && runner !== undefined ? read(runner.store) : undefined
   }
 
-  /** Tasks run and commit while the worker joins. Only their commits wait while it takes up the new generation. */
+  /**
+   * Takes up each new generation of the group. Tasks run and commit while the worker joins. Only their commits wait while it
+   * changes to the new generation.
+   */
   async #followGroup(): Promise<void> {
     for (let last: Tenure | undefined; !this.#isOver; await last.ended) {
       const tenure = await this.#membership.current()
@@ -164,7 +173,7 @@ export class Processing {
     }
   }
 
-  /** The running tasks for which no other worker has committed since this one did. None can from now on. */
+  /** Returns the running tasks for which no other worker has committed since this one did. No other worker can from now on. */
   async #untouched(): Promise<TaskPlace[]> {
     const { client, settings } = this.#parts
     const runners = [...this.#runners.values()]
@@ -239,7 +248,10 @@ export class Processing {
     }
   }
 
-  /** Records may also be gone because another worker has got the task, and has processed them. */
+  /**
+   * Handles an input offset that is out of range. The records were either deleted too early, or processed by another worker that
+   * has got the task.
+   */
   async #checkInput(position: Position): Promise<void> {
     if (!(await isMissing(this.#client, position))) return
     const offsets = await committedOffsets(this.#client, this.#parts.settings.plan.name)
@@ -257,7 +269,10 @@ export class Processing {
       this.#reader.setPaused(runner.place, runner.hasAllInput)
   }
 
-  /** The end counts open transactions, so a partition is not idle while one holds records back. */
+  /**
+   * Tells each runner the end of its input. The end counts open transactions, so a partition is not idle while one holds records
+   * back.
+   */
   async #findEnds(): Promise<void> {
     const runners = [...this.#runners.values()]
     const atMs = this.#client.time.monotonicMs()
@@ -266,7 +281,10 @@ export class Processing {
     for (const [i, end] of ends.entries()) runners[i]?.sawEnd(end, atMs)
   }
 
-  /** Counts intervals, not time: a handler is not to blame if the whole process was paused. */
+  /**
+   * Returns the periodic check for a handler that hangs. It counts intervals, not time: a handler is not to blame if the whole
+   * process was paused.
+   */
   #stallWatch(): () => Promise<void> {
     const { handlerTimeoutMs = handlerTimeoutMsDefault } = this.#parts.settings
     const seen = new WeakMap<Runner, { readonly call: unknown; readonly stepCount: number; count: number }>()
@@ -288,7 +306,10 @@ export class Processing {
     }
   }
 
-  /** The reader goes on silently while only some leaders fail, so the failure of a chore is told. */
+  /**
+   * Runs a chore periodically, and warns if it fails. That is the only sign of an outage of some leaders, during which the reader
+   * goes on silently.
+   */
   #every(intervalMs: number, chore: () => Promise<void>): void {
     const timer = this.#client.time.startTimer(intervalMs, async () => {
       this.#timers.delete(timer)

@@ -20,41 +20,47 @@ import { isSame } from './local-state.ts'
 import { queryTopics } from './ownership.ts'
 import type { Processing, WorkerParts } from './processing.ts'
 
-/** A row as its task has stored it. */
+/** The response to a query: the row as its task has stored it, or undefined if there is none. */
 interface Answer {
   readonly text: string | undefined
 }
 
-/** The owner may not have been listening yet. The wait grows, because it may also be busy. */
+/**
+ * A request is repeated after this time, because the task's owner may not have been listening yet. The wait grows, because it may
+ * also be busy.
+ */
 const askAgainMs = 500
 const questions: BackoffPolicy = { firstMs: askAgainMs, maxMs: 2_000 }
-/** The queries that a worker has begun, and those that it is answering. */
+/** The limit for the queries that a worker has begun, and for those that it is answering. */
 const pendingMax = 10_000
 
 /**
- * Reads rows of tables, wherever their tasks run. Workers open no port, so a question for another one travels through a topic, in
- * the partition of its task. The answer returns through a second topic, in the partition of the one who asked.
+ * Reads rows of tables, wherever their tasks run. Workers open no port, so a request to another worker travels through a topic,
+ * in the partition of its task. The response returns through a second topic, in the partition of the requester.
  *
- *   question: key = JSON [id, partition for the answer, table, partition of the task], value = the key of the row
- *   answer:   key = id, value = the row, or none
+ *   request:  key = JSON [id, partition for the response, table, partition of the task], value = the key of the row
+ *   response: key = id, value = the row, or none
  */
 export class Queries {
   readonly #parts: WorkerParts
   readonly #topics: ReturnType<typeof queryTopics>
-  /** False: a topic of the user has one of their names. The worker then reads only the rows of its own tasks. */
+  /** False if a topic of the user has the name of a query topic. The worker then reads only the rows of its own tasks. */
   readonly #hasTopics: boolean
   readonly #current: () => Processing | undefined
   readonly #client: KafkaClient
   readonly #publisher: Publisher
   readonly #open = new Map<string, PromiseWithResolvers<Answer | undefined>>()
-  /** The tasks that it answers for, and who reads the partitions with their questions. */
+  /**
+   * The tasks whose queries this worker answers. `#serving` has the partitions with their requests, and the client that reads
+   * them.
+   */
   #places: readonly TaskPlace[] = []
   #serving: { readonly partitions: ReadonlySet<number>; readonly client: KafkaClient } | undefined
   #count = 0
   #answeringCount = 0
-  /** Resolves when answers are being read. */
+  /** Resolves when responses are being read. */
   #listening: Promise<void> | undefined
-  /** The last request for the group's offsets, and the one that waits for it. */
+  /** The last request for the group's offsets. `#nextOffsets` is the one that waits for it. */
   #offsets: Promise<unknown> = Promise.resolve()
   #nextOffsets: Promise<readonly CommittedPosition[]> | undefined
 
@@ -67,7 +73,10 @@ export class Queries {
     this.#publisher = new Publisher({ time: this.#client.time, client: () => this.#client })
   }
 
-  /** The row after all commits that ended before this call. Errors: `timeout`, `overloaded`, `stopped`, `permission-denied`. */
+  /**
+   * Returns the row after all commits that ended before this call. Errors: `timeout`, `overloaded`, `stopped`,
+   * `permission-denied`.
+   */
   async get(tasks: readonly TaskPlace[], key: string, timeoutMs: number): Promise<string | undefined> {
     if (this.#client.isClosed) throw stopped()
     if (this.#open.size >= pendingMax)
@@ -91,14 +100,14 @@ export class Queries {
     throw new QuorateError('timeout', `no worker has answered for ${what} within ${timeoutMs} ms: ${why}`)
   }
 
-  /** Answers the questions for the tables among these tasks, and no longer for others. */
+  /** Answers the queries for the tables among these tasks from now on, and no others. */
   serve(places: readonly TaskPlace[]): void {
     if (!this.#hasTopics) return
     this.#places = places
     const partitions = new Set(
       places.filter(({ stage }) => isTable(stage)).map((place) => this.#questionPartition(place)),
     )
-    // A new reader would miss the questions that are on their way.
+    // The current reader is kept if it covers the partitions, because a new one would miss the requests that are on their way.
     if (partitions.size > 0 && [...partitions].every((each) => this.#serving?.partitions.has(each))) return
     this.#serving?.client.close()
     this.#serving = undefined
@@ -124,7 +133,7 @@ export class Queries {
     for (const { reject } of this.#open.values()) reject(stopped())
   }
 
-  /** Asks until the query has ended. */
+  /** Reads the row here or sends a request for it, again and again until the query has ended. */
   async #ask(id: string, place: TaskPlace, key: string): Promise<void> {
     const receipt: Receipt = {
       stored: () => undefined,
@@ -161,7 +170,7 @@ export class Queries {
     return this.#listening
   }
 
-  /** Whoever asks does so again, so a question can be left out. */
+  /** Responds to the request of another worker. A request can be ignored, because its sender repeats it. */
   async #answer({ key, value }: ReceivedRecord): Promise<void> {
     if (this.#answeringCount >= pendingMax) return
     this.#answeringCount++
@@ -183,7 +192,10 @@ export class Queries {
     this.#answeringCount--
   }
 
-  /** A worker may have lost its task without knowing. So it answers only if its store has the last commit that the group has. */
+  /**
+   * Reads a row of a task that runs here. A worker may have lost its task without knowing, so this returns undefined unless the
+   * store has the last commit that the group has.
+   */
   async #readHere(place: TaskPlace, key: string): Promise<Answer | undefined> {
     if (this.#current()?.isRunning(place) !== true) return undefined
     const committed = readCheckpoint(
@@ -194,7 +206,7 @@ export class Queries {
     )
   }
 
-  /** From a request that begins after this call. Queries share it. */
+  /** Returns the group's offsets, from a request that begins after this call. Concurrent queries share that request. */
   #freshOffsets(): Promise<readonly CommittedPosition[]> {
     if (this.#nextOffsets === undefined) {
       this.#nextOffsets = this.#offsets.then(() => {

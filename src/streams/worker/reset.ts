@@ -20,7 +20,7 @@ import {
 } from './ownership.ts'
 import type { Reading } from './scan.ts'
 
-/** Kafka delays the first rebalance of a group by 3 s. */
+/** The wait for the end of a rebalance. It must be longer than the 3 s by which Kafka delays the first rebalance of a group. */
 const rebalanceEnd = { waitMsMax: 10_000, pollMs: 100 } as const
 
 /**
@@ -44,7 +44,7 @@ async function findOwnTopics(reading: Reading, plan: Plan): Promise<string[]> {
 
   const isOwnNow = async (topic: ClusterTopic, kind: TopicKind): Promise<boolean> => {
     if (await wasCreatedByWorker(client, topic.name, kind)) return true
-    // An operator has created it for the workers, or has changed its settings. Or it is the user's.
+    // The topic lacks the workers' settings: an administrator has created it for them or changed them, or it is the user's.
     const writer = await writerOf(reading, topic, kind)
     if (writer !== 'nobody') return writer === 'workers'
     // Workers delete the shuffle records that they have processed, but the changelog of the stage shows that they were there.
@@ -52,7 +52,7 @@ async function findOwnTopics(reading: Reading, plan: Plan): Promise<string[]> {
     const changelog = topics.find(({ name }) => name === stage?.changelog)
     return changelog !== undefined && (await writerOf(reading, changelog, 'changelog')) === 'workers'
   }
-  // The program does not name such a topic, so one sign is not enough.
+  // The current program does not name such a topic, so both its settings and its records must fit.
   const wasOwnEarlier = async (topic: ClusterTopic): Promise<boolean> => {
     const kind = stageTopicKind(plan, topic.name)
     if (kind === undefined || !(await wasCreatedByWorker(client, topic.name, kind))) return false
@@ -67,13 +67,19 @@ async function findOwnTopics(reading: Reading, plan: Plan): Promise<string[]> {
   return names
 }
 
-/** Undefined: no version of the program gives this name to the topic of a stage. Batch jobs remove their own. */
+/**
+ * Returns the kind of stage topic that some version of the program could have under this name, or undefined. The topics of batch
+ * jobs do not count, because jobs remove their own.
+ */
 function stageTopicKind(plan: Plan, name: string): TopicKind | undefined {
   const [, program, stage = '', kind] = /^([^.]+)\.(.+)\.(shuffle|changelog)$/.exec(name) ?? []
   return program === plan.name && !/^batch-[0-9a-f]{8}\./.test(stage) ? (kind as TopicKind) : undefined
 }
 
-/** Consumers of other topics may have had the name of the program for their group. They keep their offsets. */
+/**
+ * Deletes the program's offsets, and its group if that has no others. Consumers of other topics may have used the program's name
+ * for their group, and they keep their offsets.
+ */
 async function removeOffsets(client: KafkaClient, plan: Plan, ownTopics: readonly string[]): Promise<void> {
   if ((await onceEmpty(client, plan.name)) === 'missing') return
   const isInput = (name: string): boolean =>
@@ -88,7 +94,10 @@ async function removeOffsets(client: KafkaClient, plan: Plan, ownTopics: readonl
   else if (own.length > 0) await deleteOffsets(client, plan.name, own)
 }
 
-/** A group whose last member has left while it was joining cannot be deleted before that rebalance is over. */
+/**
+ * Waits until a group is empty, and throws if it has members. A group whose last member has left while it was joining cannot be
+ * deleted before that rebalance is over.
+ */
 async function onceEmpty(client: KafkaClient, name: string): Promise<'missing' | 'found'> {
   const untilMs = client.time.monotonicMs() + rebalanceEnd.waitMsMax
   for (; ; await sleep(client.time, rebalanceEnd.pollMs)) {

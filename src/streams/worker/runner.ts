@@ -29,12 +29,12 @@ export interface RunnerHost {
   readonly backlog: {
     /** Counts output that no transaction has taken yet. */
     addWaiting(bytes: number): void
-    /** There is so much of it that runners must wait. `Runner.wake` tells them when that is over. */
+    /** True while so much output waits that runners must pause. `Runner.wake` tells them when that is over. */
     readonly isFull: boolean
   }
-  /** The runner has finished a batch of its queue. */
+  /** Called when the runner has finished a batch of its queue. */
   progressed(runner: Runner): void
-  /** The runner's task has counted late records. */
+  /** Called when the runner's task has counted late records. */
   sawLate(place: TaskPlace): void
 }
 
@@ -46,13 +46,13 @@ export interface Contribution {
   readonly position: CommittedPosition
 }
 
-/** Other work runs after this time. */
+/** A runner lets other work run after this time. */
 const sliceMs = 4
 /** The clock is read once for this many records. */
 const clockRecords = 8
 /** The memory of a queued batch besides its bytes. */
 const batchCostBytes = 600
-/** For this long, the end of a partition counts as known. */
+/** An end offset of a partition counts as current for this long. */
 const endAgeMsMax = 2_000
 
 /**
@@ -64,9 +64,9 @@ export class Runner {
   readonly store: StateStore
   /** The memory of the queue. */
   queuedBytes = 0
-  /** The call of the task that is being awaited. It differs for each call. */
+  /** The promise of the task's call that is being awaited. It is a new object for each call. */
   call: Promise<unknown> | undefined
-  /** Behind the last record that was fed. */
+  /** The offset after the last record that was fed. */
   offset: number
   readonly #host: RunnerHost
   readonly #time: Time
@@ -75,17 +75,17 @@ export class Runner {
   readonly #grownCount: number | undefined
   readonly #first: Checkpoint | undefined
   #last: Checkpoint | undefined
-  /** The end of a batch job's input. */
+  /** The end offset of a batch job's input, and otherwise Infinity. */
   readonly #bound: number
   readonly #keeps: ((record: ReceivedRecord) => boolean) | undefined
   #hasEnded = false
-  /** A task commits once even without input, so that the group has its checkpoint. */
+  /** True if the task must commit even without input, so that the group has its current checkpoint. */
   #owesCommit: boolean
   readonly #queue: ReceivedBatch[] = []
   /** All records before this offset have been queued. */
   #readOffset: number
   #end = { offset: Number.POSITIVE_INFINITY, atMs: 0 }
-  /** `advance` has to come before the next record. */
+  /** True if `advance` has to come before the next record. */
   #isDue = true
   #sliceEndMs = 0
   /** The task's pending bytes, as the host knows them. */
@@ -126,7 +126,7 @@ export class Runner {
     })
   }
 
-  /** It grows while one call of the task runs many handlers. */
+  /** The task's `stepCount`, which grows while one call of the task runs many handlers. */
   get stepCount(): number {
     return this.#task.stepCount
   }
@@ -135,7 +135,7 @@ export class Runner {
     return this.#phase === 'dropped'
   }
 
-  /** It has fed all records up to the last end that it has seen. */
+  /** Whether the runner has fed all records up to the last end offset that it has seen. */
   get isIdle(): boolean {
     return (
       this.#queue.length === 0 &&
@@ -145,12 +145,12 @@ export class Runner {
     )
   }
 
-  /** No more records are needed. */
+  /** Whether the runner has got all input of its batch job, and needs no more records. */
   get hasAllInput(): boolean {
     return this.#readOffset >= this.#bound
   }
 
-  /** Ends after the last drain or `drop`. Errors: those of the task. */
+  /** Runs the task until the last drain or `drop`. Errors: those of the task. */
   async run(): Promise<void> {
     const task = this.#task
     while (this.#phase === 'running' || this.#phase === 'ending') {
@@ -174,7 +174,7 @@ export class Runner {
     }
   }
 
-  /** Resolves when the runner has fed this batch or waits for a handler. */
+  /** Queues a batch. The result resolves when the runner has fed it or waits for a handler. */
   push(batch: ReceivedBatch): Promise<void> | undefined {
     this.#queue.push(batch)
     this.queuedBytes += batch.bytes + batchCostBytes
@@ -185,13 +185,16 @@ export class Runner {
     })
   }
 
-  /** All records before this offset were pushed. Markers and aborted transactions leave gaps. */
+  /**
+   * Notes that all records before this offset were pushed. The records alone do not show that: markers and aborted transactions
+   * leave gaps.
+   */
   readUpTo(offset: number): void {
     this.#readOffset = Math.max(this.#readOffset, Math.min(offset, this.#bound))
     if (this.hasAllInput) this.wake()
   }
 
-  /** The partition had no record at this offset yet, at a moment after `atMs`. */
+  /** Notes the end offset of the partition, which was read at some moment after `atMs`. */
   sawEnd(offset: number, atMs: number): void {
     this.#end = { offset, atMs }
   }
@@ -205,7 +208,7 @@ export class Runner {
     return this.#drainWanted.promise
   }
 
-  /** What was drained since the last call. It must be committed before the next call, or the runner dropped. */
+  /** Returns what was drained since the last call. It must be committed before the next call, or the runner dropped. */
   take(): Contribution | undefined {
     if (this.#drained === undefined) return undefined
     const { outputs, bytes, checkpoint } = this.#drained
@@ -227,7 +230,9 @@ export class Runner {
     }
   }
 
-  /** `changelogOffset` lies behind the last record of the contribution. Error `data-damaged`. */
+  /**
+   * Applies a committed contribution to the store. `changelogOffset` is the offset after its last record. Error `data-damaged`.
+   */
   committed({ outputs, checkpoint }: Contribution, changelogOffset: number): void {
     // The changelog has been cut short, so the next restore from it would lack changes that this store has.
     if (changelogOffset <= this.store.offset) throw lostChangelog(this.#host.settings.plan, this.place)
@@ -240,7 +245,7 @@ export class Runner {
     this.#onWake = undefined
   }
 
-  /** Discards what no transaction has taken. */
+  /** Ends the runner, and discards what no transaction has taken. */
   drop(): void {
     if (this.isDropped) return
     this.#phase = 'dropped'
@@ -316,7 +321,7 @@ export class Runner {
     wanted.resolve()
   }
 
-  /** The reader must not wait for a handler, or it would starve the other partitions. */
+  /** Awaits a call of the task, and lets the reader go on meanwhile. Waiting for a handler would starve the other partitions. */
   async #wait<Result>(call: Promise<Result>): Promise<Result> {
     this.call = call
     this.#unblock()

@@ -34,7 +34,7 @@ export async function programStatus(
   })
   const sum = (field: 'lag' | 'lateRecords' | 'deadLetters'): number =>
     tasks.reduce((all, task) => all + task[field], 0)
-  // Those of later stages are rounded to what their operators need.
+  // Only the watermarks of sources count, because those of later stages are rounded to what their operators need.
   const sources = tasks.filter((_, i) => places[i]?.stage.kind === 'source')
   const watermarks = sources.flatMap(({ watermarkMs }) => watermarkMs ?? [])
   return {

@@ -5,7 +5,7 @@ import { type ClusterTopic, createTopic, type KafkaClient } from '../../kafka/cl
 
 const missing = { attempts: 10, waitMs: 200 } as const
 
-/** Needs no permission to create a topic that exists. */
+/** Creates a topic if it is missing. It looks first, so a topic that exists needs no permission to create. */
 export async function ensureTopic(
   client: KafkaClient,
   topic: Parameters<typeof createTopic>[1],
@@ -20,7 +20,7 @@ export async function ensureTopic(
   })
 }
 
-/** It does not wait, so it may miss a topic that is new. */
+/** Returns the topic, or undefined if it is not found. It does not wait, so it may miss a topic that is new. */
 export async function topicIfAny(client: KafkaClient, name: string): Promise<ClusterTopic | undefined> {
   try {
     const [topic] = await client.topics([name])

@@ -8,7 +8,7 @@ const zeroByte = Uint8Array.of(0)
 export class Uncommitted implements Store {
   readonly #changes = new OrderedEntries()
   #store: Store | undefined
-  /** The calls of `add` that `committed` has not matched. */
+  /** The number of calls of `add` that no call of `committed` has matched yet. */
   #count = 0
 
   constructor(store: Store) {
@@ -20,7 +20,7 @@ export class Uncommitted implements Store {
     for (const change of changes) this.#changes.set(change)
   }
 
-  /** The store now has the oldest changes that were added. */
+  /** Call it when the store has got the oldest changes that were added. */
   committed(changes: readonly StateChange[]): void {
     assert(this.#count > 0, 'only changes that were added are committed')
     if (--this.#count === 0) this.#changes.clear()
@@ -29,7 +29,7 @@ export class Uncommitted implements Store {
         if (this.#changes.get(change.key) === change) this.#changes.remove(change.key)
   }
 
-  /** A handler that is still running must not see what the store gets from now on. */
+  /** Makes all further reads fail, because a handler that is still running must not see what the store gets from now on. */
   close(): void {
     this.#store = undefined
     this.#changes.clear()
@@ -64,7 +64,10 @@ export class Uncommitted implements Store {
   }
 }
 
-/** Tombstones can hide any number of entries, so the pages grow. */
+/**
+ * Yields the store's entries in [first, end). It reads pages of growing size, because uncommitted tombstones can hide any number
+ * of entries.
+ */
 function* entriesOf(
   store: Store,
   first: Uint8Array,

@@ -30,10 +30,10 @@ import { Queries } from './queries.ts'
 import { programStatus } from './status.ts'
 
 const retries: BackoffPolicy = { firstMs: 100, maxMs: 2_000 }
-/** Servers learn of a new topic one after the other. */
+/** `topic-not-found` is retried this often, because servers learn of a new topic one after the other. */
 const unknownTopicFailuresMax = 4
 const watchIntervalMs = 1_000
-/** Each deletion costs a command in every partition, and leaves a segment for the hold of a backup. */
+/** Purges are rare, because each costs a command in every partition, and leaves a segment for the hold of a backup. */
 const purgeIntervalMsDefault = 600_000
 /** The time that running handlers get before all tasks stop. Their records come again after that. */
 const handlersMs = 5_000
@@ -45,11 +45,11 @@ const stopMsMax = 10_000
 /** This worker cannot reach a leader of its input. */
 class CutOff extends Stall {}
 shareClass(CutOff, 'CutOff')
-/** Its commits keep failing, although it is a member of its group. */
+/** This worker's commits keep failing, although it is a member of its group. */
 class CannotCommit extends Stall {}
 shareClass(CannotCommit, 'CannotCommit')
 
-/** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
+/** A member of a program's consumer group. It runs its share of the tasks, through all transient failures. */
 export class ProgramWorker {
   /** Resolves after `stop`. Rejects with what has ended the worker. */
   readonly done: Promise<void>
@@ -60,18 +60,23 @@ export class ProgramWorker {
   readonly #queries: Queries
   #member: Membership
   #processing: Processing | undefined
-  /** Since then, it has not reached all leaders of its input. */
+  /** Since when this worker has not reached all leaders of its input. Undefined while it does. */
   #cutOffMs: number | undefined
   #failure: { readonly error: unknown } | undefined
-  /** A source has more partitions than this layout says. */
+  /**
+   * The layout that a source has outgrown by gaining partitions. While it is the current one, the worker has to make a new one.
+   */
   #outgrown: Layout | undefined
   #isEnding = false
   #hasSeenLate = false
   #deadline: Timer | undefined
-  /** Those who wait in `#unlessEnding`. */
+  /** The callers that wait in `#unlessEnding`. */
   readonly #waiting = new Set<(result: undefined) => void>()
 
-  /** Resolves when the topics are ready. Errors: those of `prepareProgram`. The stores are then closed. */
+  /**
+   * Starts a worker, and resolves when the topics are ready. Errors: those of `prepareProgram`. After an error, the stores are
+   * closed.
+   */
   static async start(settings: WorkerSettings): Promise<ProgramWorker> {
     try {
       const { link } = settings
@@ -208,7 +213,10 @@ export class ProgramWorker {
     this.#parts.warn(`${stage.name} has got a late record, so its results may be incomplete; ${remedy}`)
   }
 
-  /** Undefined while the failures are recent, or no other worker could do better. */
+  /**
+   * Returns the error with which this worker gives up its tasks because its commits keep failing. Returns undefined while the
+   * failures are recent, or if there is no other worker.
+   */
   async #stallOfCommits(error: QuorateError): Promise<Stall | undefined> {
     const { commits, settings } = this.#parts
     const { handlerTimeoutMs = handlerTimeoutMsDefault } = settings
@@ -227,7 +235,8 @@ export class ProgramWorker {
       await this.#unlessEnding(this.#whileOthersWork(() => this.#cutOffMs !== undefined))
       this.#cutOffMs = undefined
     } else if (stall instanceof CannotCommit) {
-      // Only a commit shows that the cause has passed, and each failed try holds up some tasks.
+      // The worker stays away for a fixed time: only a commit could show that the cause has passed, and each failed try holds up
+      // some tasks.
       const endMs = this.#time.monotonicMs() + absenceFactor * handlerTimeoutMs
       await this.#unlessEnding(this.#whileOthersWork(() => this.#time.monotonicMs() < endMs))
     } else
@@ -261,7 +270,7 @@ export class ProgramWorker {
     }
   }
 
-  /** 0 if it is not known. */
+  /** Returns the number of members of the group, or 0 if that is not known. */
   async #memberCount(): Promise<number> {
     const { client, settings } = this.#parts
     const group = await describeGroup(client, settings.plan.name).catch(() => undefined)
@@ -321,7 +330,7 @@ export class ProgramWorker {
     for (const resolve of this.#waiting) resolve(undefined)
   }
 
-  /** Undefined: the worker ends. */
+  /** Resolves with the result of `work`, or with undefined as soon as the worker ends. */
   async #unlessEnding<Result>(work: Promise<Result>): Promise<Result | undefined> {
     const { promise, resolve } = Promise.withResolvers<undefined>()
     if (this.#isEnding) resolve(undefined)
@@ -336,7 +345,9 @@ export class ProgramWorker {
   }
 }
 
-/** A store that has failed stays so. */
+/**
+ * Whether an error is transient, so that a retry may succeed. `disk-full` is not, because a store that has failed stays failed.
+ */
 export function isPassing(error: unknown): boolean {
   return (
     isQuorateError(error) &&
