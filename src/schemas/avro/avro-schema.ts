@@ -8,7 +8,10 @@ import { printAvro } from './print.ts'
 import { whyAvroCannotRead } from './resolution.ts'
 import type { AvroType, NamedType } from './types.ts'
 
-/** Java did not check namespaces for long, so connectors have put the names of hosts and topics there. */
+/**
+ * The characters that the full name of a new schema may have. The rule is lax because for a long time Java did not check
+ * namespaces, so connectors have put the names of hosts and topics there.
+ */
 const newName = /^[\p{L}\p{N}_.-]*$/u
 
 export class AvroSchema implements Schema {
@@ -20,7 +23,7 @@ export class AvroSchema implements Schema {
 
   constructor({ text, imports = [] }: SchemaSource) {
     const named = new Map<string, NamedType>()
-    // Two references may name two types of one schema.
+    // Each text is parsed once, because two references may name two types of one schema.
     for (const [importText, name] of new Map(imports.map((one) => [one.text, one.name])))
       inImport(name, () => parseAvro(importText, named))
     this.#imported = [...named.keys()]

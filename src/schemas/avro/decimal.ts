@@ -14,7 +14,10 @@ export function decimalText(walk: Walk, bytes: Uint8Array, { scale }: Decimal): 
   return scale === 0 ? whole : `${whole}.${digits.slice(-scale)}`
 }
 
-/** Without `size`, as few bytes as possible. It never rounds. */
+/**
+ * Returns the bytes of a decimal: `size` of them, or without `size` as few as possible. A value that would need rounding is
+ * refused.
+ */
 export function decimalBytes(walk: Walk, value: unknown, decimal: Decimal, size?: number): Uint8Array {
   const { precision, scale } = decimal
   if (typeof value === 'number' && Math.abs(value) * 10 ** scale >= 1e15)

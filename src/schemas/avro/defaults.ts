@@ -1,10 +1,14 @@
-/** Which defaults are valid. The rule is that of Java's parser, which asks only for a string where a symbol or bytes belong. */
+/**
+ * Decides which defaults are valid. The rule is that of Java's parser, which accepts any string where a symbol or bytes belong.
+ */
 import { isPlainObject, own, type Walk } from '../values/index.ts'
 import type { AvroType, Field } from './types.ts'
 
 const floatText = /^[+-]?(NaN|Infinity|(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?)$/
 
-/** The default of a field as JSON. That of a float or a double may be written as a string. */
+/**
+ * Returns the default of a field as JSON. The default of a float or a double may be written as a string, and becomes a number.
+ */
 export function defaultOf({ type, default: given }: Field): unknown {
   const isFloat = type.kind === 'float' || type.kind === 'double'
   return isFloat && typeof given === 'string' && floatText.test(given) ? Number(given) : given

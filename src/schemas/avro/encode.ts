@@ -198,7 +198,7 @@ class Encoder {
   }
 }
 
-/** A Date in the unit of the type; any other value as it is. */
+/** Converts a Date to the unit of a timestamp type. Returns any other value as it is. */
 function timestampOf(type: AvroType, value: unknown): unknown {
   if (typeof value !== 'object' || tagOf(value) !== 'Date') return value
   const units = unitsPerMs.get(type.attributes.logicalType as string)

@@ -7,12 +7,12 @@ import { isNumeric, isPlainObject, own } from '../values/index.ts'
 import { type AvroType, shapeOf, shapeOfValue, type UnionType } from './types.ts'
 
 export interface Choice {
-  /** Of the branch. */
+  /** The index of the union's branch. */
   readonly index: number
   readonly inner: unknown
 }
 
-/** Undefined unless the value is an object whose only key names a branch. */
+/** Returns the branch that a value names, or undefined unless the value is an object whose only key is the name of a branch. */
 export function namedChoice(union: UnionType, value: unknown): Choice | undefined {
   const [entry, second] = isPlainObject(value) ? Object.entries(value) : []
   if (entry === undefined || second !== undefined) return undefined
@@ -55,7 +55,7 @@ export function isInAvroEncoding(type: AvroType, value: unknown): boolean {
   }
 }
 
-/** Plain JSON names the branch if two branches look alike, or if the value itself would be read as the name of one. */
+/** Whether plain JSON must name the branch: if two branches look alike, or if the value itself would be read as naming one. */
 export function needsName(union: UnionType, inner: unknown): boolean {
   return union.shapes === undefined || namedJsonChoice(union, inner) !== undefined
 }

@@ -5,7 +5,7 @@ import { lastName, nameOf, namespaceOf, primitives, shapeOf } from './types.ts'
 const simpleName = /^[\p{L}_][\p{L}\p{N}_]*$/u
 const stringOrComment = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs
 const nameLengthMax = 1000
-/** With more digits it stays bytes, because converting them takes quadratic time. */
+/** A decimal with more digits is treated as plain bytes, because converting it takes quadratic time. */
 const precisionMax = 1000
 
 type Json = Readonly<Record<string, unknown>>
@@ -15,7 +15,10 @@ export function parseAvro(text: string, named: Map<string, NamedType>): AvroType
   return new Parser(named).type(parseJson(withoutComments(text)), '')
 }
 
-/** Java's parser allows comments, so `.avsc` files have them. One without its end stays, and is no JSON. */
+/**
+ * Removes comments, which `.avsc` files have because Java's parser allows them. An unterminated one stays, so the text is no
+ * JSON.
+ */
 function withoutComments(text: string): string {
   return text.replace(stringOrComment, (part) => (/^\/\/|^\/\*.*\*\/$/s.test(part) ? ' ' : part))
 }
@@ -73,7 +76,7 @@ class Parser {
       isError,
       fields: new Map(),
     }
-    // Its fields may name it.
+    // The record is declared before its fields are parsed, because they may name it.
     this.#declare(record)
     for (const json of this.#list(fields, 'fields')) {
       const field = this.#field(json, namespaceOf(record.name))
@@ -136,7 +139,10 @@ class Parser {
     if (!this.#named.has(type.name)) this.#named.set(type.name, type)
   }
 
-  /** A text may repeat a definition of a reference. Confluent's texts do so for the types that are nested in one. */
+  /**
+   * Returns the first definition of the type's name, and fails if this one differs. A text may repeat a definition of a
+   * reference: Confluent's texts do so for the types that are nested in one.
+   */
   #settled(type: NamedType): NamedType {
     const first = this.#named.get(type.name) ?? type
     if (first !== type && definitionOf(first) !== definitionOf(type))
@@ -170,7 +176,9 @@ class Parser {
   }
 }
 
-/** The same for two definitions that differ only in their documentation. The named types in them count by name. */
+/**
+ * Returns a text that is the same for two definitions that differ only in their documentation. Named types in them count by name.
+ */
 function definitionOf(type: NamedType): string {
   const use = (inner: AvroType): unknown => {
     if ('name' in inner) return inner.name
@@ -186,7 +194,9 @@ function fullName(name: string, namespace: string): string {
   return name.includes('.') || namespace === '' ? name.replace(/^\./, '') : `${namespace}.${name}`
 }
 
-/** The specification says to ignore an invalid logical type. */
+/**
+ * Returns the precision and scale of a decimal type. An invalid one gives undefined, because the specification says to ignore it.
+ */
 function decimalOf({ logicalType, precision, scale = 0 }: Attributes): Decimal | undefined {
   if (logicalType !== 'decimal' || !isCount(precision) || !isCount(scale)) return undefined
   return precision > 0 && precision <= precisionMax && scale <= precision ? { precision, scale } : undefined

@@ -1,7 +1,10 @@
 import { printJson, schemaLimits, Walk } from '../values/index.ts'
 import { type AvroType, type Field, lastName, namespaceOf, primitives } from './types.ts'
 
-/** What is sorted: `attributes` are aliases and the attributes that Avro does not define, and `all` adds every object. */
+/**
+ * What the printer sorts. `attributes`: aliases, and the attributes that Avro does not define. `all`: also the keys of every
+ * object.
+ */
 type Sorting = 'nothing' | 'attributes' | 'all'
 
 /** The JSON of a type, with its attributes in the order of Java's library. Types in `imported` appear only by name. */

@@ -4,7 +4,7 @@ import { reasonsOf, Walk } from '../values/index.ts'
 import { defaultBytes } from './encode.ts'
 import { type AvroType, type Field, lastName, nameOf, type RecordType } from './types.ts'
 
-/** Defaults can contain defaults, so that a short schema has a huge one. */
+/** The limit for encoding one default. Defaults can contain defaults, so a short schema can have a huge one. */
 const defaultStepsMax = 10_000
 const promotions: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
@@ -34,7 +34,7 @@ function matches(walk: Walk, reader: AvroType, writer: AvroType): boolean {
   return lastName(reader.name) === lastName(writer.name) || reader.aliases.includes(writer.name)
 }
 
-/** Why two types that match would still give a wrong value. */
+/** Returns why two types that match would still give a wrong value, or undefined if they would not. */
 export function conflictOf(reader: AvroType, writer: AvroType): string | undefined {
   if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size)
     return `the reader takes ${reader.size} bytes, and the writer has ${writer.size}`

@@ -16,7 +16,7 @@ interface Common {
 }
 
 interface Named extends Common {
-  /** With the namespace, as are the aliases. */
+  /** The full name, with the namespace. The aliases are full names too. */
   readonly name: string
   readonly aliases: readonly string[]
   readonly doc: unknown
@@ -27,7 +27,7 @@ export interface Field {
   readonly type: AvroType
   readonly aliases: readonly string[]
   readonly doc: unknown
-  /** As JSON. It may not fit the type: Confluent accepts such schemas, so they exist. */
+  /** The default as JSON. It may not fit the type: Confluent accepts such schemas, so they exist. */
   readonly default: unknown
   readonly order: unknown
   readonly attributes: Attributes
@@ -49,9 +49,12 @@ export interface EnumType extends Named {
 export interface UnionType extends Common {
   readonly kind: 'union'
   readonly branches: readonly AvroType[]
-  /** By `nameOf`. */
+  /** The index of each branch, by its `nameOf`. */
   readonly indexes: ReadonlyMap<string, number>
-  /** By `shapeOf`. Undefined if two branches look alike: then a value is wrapped as `{ [name of the branch]: value }`. */
+  /**
+   * The index of each branch, by its `shapeOf`. Undefined if two branches have the same shape: then a value is wrapped as `{
+   * [name of the branch]: value }`.
+   */
   readonly shapes: ReadonlyMap<string, number> | undefined
 }
 
@@ -75,7 +78,7 @@ export function namespaceOf(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('.')))
 }
 
-/** What the values of a type are in JSON. */
+/** Returns the JSON type that the values of an Avro type have. */
 export function shapeOf({ kind }: AvroType): string {
   if (kind === 'int' || kind === 'long' || kind === 'float' || kind === 'double') return 'number'
   if (kind === 'bytes' || kind === 'fixed' || kind === 'enum') return 'string'
