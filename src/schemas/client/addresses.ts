@@ -1,7 +1,10 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { RegistryAddress, RemoteRegistry } from './http.ts'
 
-/** Reads URLs that commas separate. They may have a user and a password, which errors leave out. Error: `address-invalid`. */
+/**
+ * Parses a list of URLs that commas separate. They may have a user and a password, which errors leave out. Error:
+ * `address-invalid`.
+ */
 export function readRegistryUrls(list: string, name: string): Pick<RemoteRegistry, 'addresses' | 'login'> {
   let login: RemoteRegistry['login']
   const addresses = list.split(',').map((given): RegistryAddress => {
@@ -23,7 +26,7 @@ export function readRegistryUrls(list: string, name: string): Pick<RemoteRegistr
   return { addresses, login }
 }
 
-/** The registry on the ports for etcd clients. */
+/** Returns the addresses of Quorate's own registry, which is served on the ports for etcd clients. */
 export function registryOfMembers(endpoints: readonly Omit<RegistryAddress, 'root'>[]): RegistryAddress[] {
   return endpoints.map((endpoint) => ({ ...endpoint, root: '/schema-registry' }))
 }

@@ -5,12 +5,12 @@ import type { RegistryCall } from './contract.ts'
 import { isTemporary } from './requests.ts'
 
 const attemptMsMax = 10_000
-/** A schema of the largest size, with every character escaped. */
+/** This limit fits a schema of the largest size, with every character escaped. */
 const replyBytesMax = 8 * 1024 * 1024
 const mediaType = 'application/vnd.schemaregistry.v1+json'
 
 export interface RegistryAddress {
-  /** As in errors. */
+  /** The address as errors show it. */
   readonly text: string
   readonly isSecure: boolean
   readonly at: { readonly host: string; readonly port: number } | { readonly path: string }
@@ -19,15 +19,18 @@ export interface RegistryAddress {
 }
 
 export interface RemoteRegistry {
-  /** At least one. */
+  /** The addresses of the registry, at least one. */
   readonly addresses: readonly RegistryAddress[]
-  /** A function gives tokens. */
+  /** The credentials for basic authentication. If `password` is a function, it gives bearer tokens instead. */
   readonly login: { readonly name: string; readonly password: string | (() => Promise<string>) } | undefined
   /** Called for each connection with TLS. */
   tls(): ConnectionOptions
 }
 
-/** Stays with an address until it fails. It follows no redirects, which would take the password elsewhere. */
+/**
+ * Returns a `RegistryCall` that stays with one address until that fails. It follows no redirects, which would take the password
+ * elsewhere.
+ */
 export function callOverHttp({ addresses, login, tls }: RemoteRegistry): RegistryCall {
   let current = 0
   return async ({ method, path, body }) => {
@@ -82,7 +85,8 @@ function exchange(
         resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts).toString() }),
       )
     })
-    // The call that waits for the schema keeps the program alive, and one that was given up must not.
+    // The socket must not keep the process alive after its call was given up. A call that still waits for the schema does that
+    // itself.
     outgoing.on('socket', (socket) => socket.unref())
     outgoing.on('error', fail).end(body)
   })

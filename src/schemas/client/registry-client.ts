@@ -14,11 +14,11 @@ import type { CodecSettings, Decoder, Encoder, SchemaCodec, SchemaId } from './c
 import { type RegistryOptions, RegistryRequests } from './requests.ts'
 import { framedDecoder, framedEncoder, headedDecoder, refusing, schemaIdOf } from './wire.ts'
 
-/** Of the cache. A schema counts as at least `entryLengthMin` characters, so there are at most 1,000. */
+/** The limit for the characters of all cached schemas. Each counts as at least `entryLengthMin`, so there are at most 1,000. */
 const cachedLengthMax = 4_000_000
 const entryLengthMin = 4000
 const codecsMax = 100
-/** Names of fields are not in a record, so its JSON can be far longer. */
+/** The characters of JSON that are allowed for each value. Names of fields are not in a record, so its JSON can be far longer. */
 const printedLengthPerValue = 20
 const notFramed = refusing('it does not begin with a zero byte and the id of a schema')
 const badHeader = refusing('the header for the id of its schema has no id')
@@ -39,15 +39,15 @@ export class RegistryClient {
   readonly #codecs = new Map<string, SchemaCodec>()
   #cachedLength = 0
 
-  /** A schema beyond `lengthMax` is not parsed, and its records are undecodable. */
+  /** A schema with more than `lengthMax` characters is not parsed, and its records are undecodable. */
   constructor(options: RegistryOptions, lengthMax: number = Infinity) {
     this.#requests = new RegistryRequests(options)
     this.#lengthMax = lengthMax
   }
 
-  /** It does no I/O. Error: `invalid-argument` for a definition without references. */
+  /** Returns a codec, without any I/O. Error: `invalid-argument` for an invalid definition that has no references. */
   codec(settings: CodecSettings): SchemaCodec {
-    // Each new codec asks again which version is the latest.
+    // A codec without a definition is not cached, so that each new one asks again which version is the latest.
     if (settings.definition === undefined) return this.#newCodec(settings)
     const key = JSON.stringify(settings)
     const codec = this.#codecs.get(key) ?? this.#newCodec(settings)
@@ -67,7 +67,7 @@ export class RegistryClient {
       const id = await (definition === undefined
         ? this.#requests.idOfVersion(subject, version)
         : this.#requests.idOf(subject, definition, isRegistering))
-      // The registry's text counts: it may have its nested messages at other indexes than the definition.
+      // The encoder uses the registry's text, which may have its nested messages at other indexes than the definition.
       const entry = await this.#entry(id)
       if (entry === undefined) throw invalid(`the registry has lost the schema ${id} of ${subject}`)
       return framedEncoder(id, subject, encoderOf(this.#schemaOf(entry), settings))
@@ -141,7 +141,10 @@ export class RegistryClient {
   }
 }
 
-/** For tests of programs without a registry. A schema that needs one is replaced by JSON of any form. All have the id 0. */
+/**
+ * Codecs for tests of programs without a registry. A schema that would need one is replaced by a JSON Schema that allows
+ * everything. All schemas have the id 0.
+ */
 export const testSchemas: Pick<RegistryClient, 'codec'> = {
   codec(settings) {
     const { definition, subject } = settings
@@ -156,7 +159,7 @@ export const testSchemas: Pick<RegistryClient, 'codec'> = {
   },
 }
 
-/** With its numbers as they are written. */
+/** Returns valid JSON without its layout, with its numbers as they are written. */
 function jsonText(bytes: Uint8Array): string {
   decodeJson(bytes)
   return compactJson(utf8Decode(bytes) ?? '')
@@ -172,7 +175,10 @@ function encoderOf(schema: Schema, settings: CodecSettings): Encoder {
   }
 }
 
-/** The result of the first success. Until then, callers share one attempt at a time. */
+/**
+ * Returns a function that runs `work` until it has succeeded once, and then keeps the result. Callers share one attempt at a
+ * time.
+ */
 function once<Result>(work: () => Promise<Result>): () => Result | Promise<Result> {
   let done: { readonly result: Result } | undefined
   let pending: Promise<Result> | undefined
@@ -191,7 +197,10 @@ function once<Result>(work: () => Promise<Result>): () => Result | Promise<Resul
   }
 }
 
-/** A caller may only want to know whether it would have to wait. */
+/**
+ * Keeps a rejection from counting as unhandled. A caller may drop the promise, if it only wants to know whether it would have to
+ * wait.
+ */
 function heeded<Result>(promise: Promise<Result>): Promise<Result> {
   promise.catch(() => undefined)
   return promise

@@ -20,7 +20,7 @@ export interface RegistryOptions {
   readonly time: Time
   /** A request is retried for this long. */
   readonly timeoutMs: number
-  /** Ends the retries. */
+  /** Whether the client is closed, which ends the retries. */
   isClosed?(): boolean
 }
 
@@ -38,7 +38,7 @@ export class RegistryRequests {
     this.#options = options
   }
 
-  /** Undefined if no schema has the id. */
+  /** Returns the schema with this id, or undefined if there is none. */
   async byId(id: SchemaId): Promise<Definition | undefined> {
     const reply = await this.#request(
       `schema ${id}`,
@@ -63,7 +63,7 @@ export class RegistryRequests {
     return idOf(await this.#request(`the schema for ${subject}`, { method: 'POST', path, body }))
   }
 
-  /** The definition with all that it refers to. */
+  /** Fetches all that a definition refers to, also indirectly, and returns it with these imports. */
   async resolve({ type, text, references }: Definition): Promise<SchemaSource> {
     const imports: SchemaImport[] = []
     const seen = new Set<string>()
@@ -80,14 +80,14 @@ export class RegistryRequests {
     return { type, text, imports }
   }
 
-  /** Those that the user may see, in the order of their names. */
+  /** Returns the subjects that the user may see, in the order of their names. */
   async subjects(): Promise<string[]> {
     return listOf(await this.#find('the subjects', '/subjects'))
       .map(String)
       .sort()
   }
 
-  /** In ascending order. Undefined if there is no such subject. */
+  /** Returns the versions of a subject in ascending order, or undefined if there is no such subject. */
   async versions(subject: string): Promise<number[] | undefined> {
     const reply = await this.#find(`the subject ${subject}`, `${pathOf(subject)}/versions`)
     return reply === undefined
@@ -97,7 +97,7 @@ export class RegistryRequests {
           .sort((a, b) => a - b)
   }
 
-  /** Undefined if the subject has no such version. */
+  /** Returns one version of a subject, or undefined if there is none. */
   async version(subject: string, version: number): Promise<SchemaVersion | undefined> {
     const reply = await this.#find(`the subject ${subject}`, `${pathOf(subject)}/versions/${version}`)
     if (reply === undefined) return undefined
@@ -105,14 +105,14 @@ export class RegistryRequests {
     return { version, id: idOf(fields), ...definitionOf(fields) }
   }
 
-  /** The subject's own level, or that of the registry. Undefined if the registry tells neither. */
+  /** Returns the compatibility level of the subject, or else that of the registry. Undefined if the registry tells neither. */
   async compatibility(subject: string): Promise<string | undefined> {
     const path = `/config/${encodeURIComponent(subject)}?defaultToGlobal=true`
     const { compatibilityLevel }: Json = Object(await this.#find(`the settings of ${subject}`, path))
     return typeof compatibilityLevel === 'string' ? compatibilityLevel : undefined
   }
 
-  /** Any request that can be repeated. Returns the JSON of the reply, or undefined for the status 404. */
+  /** Sends any request that is safe to repeat. Returns the JSON of the reply, or undefined for the status 404. */
   send(what: string, request: Request): Promise<unknown> {
     return this.#retried(what, request, (status, json) => {
       if (status === 404) return undefined
@@ -121,7 +121,10 @@ export class RegistryRequests {
     })
   }
 
-  /** Undefined only if a registry says that it lacks it, and not for a wrong address. */
+  /**
+   * Returns the JSON at a path, or undefined if a registry says that it lacks the resource. The 404 of a wrong address is an
+   * error.
+   */
   #find(what: string, path: string): Promise<unknown> {
     return this.#retried(what, { method: 'GET', path }, (status, json) => {
       if (status === 200 && json !== undefined) return json
@@ -171,7 +174,7 @@ function refusalOf(what: string, status: number, json: unknown): QuorateError {
   const reply = isPlainObject(json) ? json : undefined
   const reason = typeof reply?.message === 'string' ? reply.message.slice(0, 4000) : `HTTP status ${status}`
   if (isTemporary(status)) return new QuorateError('overloaded', reason)
-  // Only the API's own codes speak of a schema. Any other 404 comes from a wrong address.
+  // Only a 404 with one of the API's own codes is about a schema. Any other comes from a wrong address.
   const isOfApi = typeof reply?.error_code === 'number' && (status !== 404 || reply.error_code > 40400)
   const code = refusals[status] ?? (isOfApi ? 'invalid-argument' : undefined)
   return code === undefined
@@ -205,7 +208,7 @@ function idOf({ id }: Json): number {
   throw noRegistry('its reply has no id')
 }
 
-/** Of a reply. Error: `unimplemented`. */
+/** Returns the schema in a reply of the registry. Error: `unimplemented`. */
 export function definitionOf({ schemaType, schema: text, references }: Json): Definition {
   const type = schemaType ?? 'AVRO'
   const isKnown = type === 'AVRO' || type === 'PROTOBUF' || type === 'JSON'

@@ -20,7 +20,10 @@ export class RecordViewer {
     this.#codec = registry.codec({ subject: '', valuesMax, isPrinted: true })
   }
 
-  /** Undefined if the bytes are not in the wire format. It rejects if the registry fails. */
+  /**
+   * Returns the key or value as JSON, or why it cannot be decoded. Returns undefined if it is not in the wire format, and rejects
+   * if the registry fails.
+   */
   async view(record: SchemaRecord, part: 'key' | 'value'): Promise<Viewed | undefined> {
     const [bytes, header] = [record[part], idHeaderOf(record, part)]
     const schemaId = bytes && schemaIdOf(bytes, header)

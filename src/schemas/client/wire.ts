@@ -14,7 +14,7 @@ import type { Decoder, Encoder, SchemaId } from './contract.ts'
 const headSize = 5
 const guidHeadSize = 17
 
-/** Undefined if the bytes are not in this format. */
+/** Returns the schema id in the header if there is one, and otherwise in the bytes. Undefined if they are not in this format. */
 export function schemaIdOf(bytes: Uint8Array, header?: Uint8Array): SchemaId | undefined {
   if (header !== undefined) {
     if (header[0] !== 1 || header.length < guidHeadSize) return schemaIdOf(header)
@@ -50,7 +50,7 @@ export function framedDecoder(id: SchemaId, decode: Decoder): Decoder {
   }
 }
 
-/** For a payload whose head is in a header. */
+/** Returns the decoder for a payload whose schema id is in a header of the record. */
 export function headedDecoder(header: Uint8Array, framed: Decoder): Decoder {
   return (payload) => framed(concatBytes([header, payload]))
 }
