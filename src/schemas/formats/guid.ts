@@ -1,6 +1,6 @@
 import type { SchemaReference } from '../values/index.ts'
 
-/** The hash by which a header of a record can name a schema, as Confluent's registry computes it. */
+/** Returns the GUID of a schema: the hash by which a header of a record can name it, as Confluent's registry computes it. */
 export function guidOf(text: string, references: readonly SchemaReference[]): string {
   const hash = process.getBuiltinModule('node:crypto').createHash('md5').update(text)
   for (const { name, subject, version } of references) {

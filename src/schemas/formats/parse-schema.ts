@@ -14,7 +14,7 @@ const languages = {
   },
 }
 
-/** Error: `invalid-argument`, with the place and the cause. */
+/** Parses a schema of any type. Error: `invalid-argument`, with the place and the cause. */
 export function parseSchema(source: SchemaSource): Schema {
   const { text, imports = [] } = source
   const { importsMax, textBytesMax } = schemaLimits
@@ -30,8 +30,8 @@ export function parseSchema(source: SchemaSource): Schema {
 }
 
 /**
- * Whether Confluent's registry may hold a text that `parseSchema` refuses. It checks only the grammar of the Protobuf and the
- * JSON Schema that it imports, and it knows more of both languages.
+ * Whether Confluent's registry may hold a text that `parseSchema` refuses. That registry checks only the grammar of the Protobuf
+ * and the JSON Schema that it imports, and it knows more of both languages.
  */
 export function isWellFormed({ type, text }: SchemaSource): boolean {
   try {
@@ -44,7 +44,7 @@ export function isWellFormed({ type, text }: SchemaSource): boolean {
   }
 }
 
-/** Adds a subject to an error of a schema. */
+/** Puts `subject` before the message of an `invalid-argument` error. Returns any other error as it is. */
 export function explained(subject: string, error: unknown): unknown {
   return isQuorateError(error, 'invalid-argument') ? invalid(`${subject}: ${error.message}`) : error
 }
