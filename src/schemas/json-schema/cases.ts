@@ -7,7 +7,7 @@ import type { Validator } from './validator.ts'
 export interface Case {
   readonly type: JsonType
   readonly rules: readonly Rule[]
-  /** All that there are, if that is known. */
+  /** All values of the case, if they can be listed. */
   readonly values: readonly unknown[] | undefined
 }
 
@@ -25,7 +25,7 @@ export class Cases {
     this.#validator = validator
   }
 
-  /** `rules` and all that they include. */
+  /** Returns `rules`, all rules that they include, and the `closingOf` each. */
   expand(rules: readonly Rule[]): Rule[] {
     const all = this.#included(rules)
     return [...all, ...all.flatMap((rule) => this.closingOf(rule) ?? [])]
@@ -40,7 +40,10 @@ export class Cases {
     return [...all]
   }
 
-  /** The unevaluated properties and items as additional ones. Undefined if there are none, or they depend on the value. */
+  /**
+   * Returns a rule that says the same as `unevaluatedProperties` and `unevaluatedItems`, by additional properties and items.
+   * Returns undefined if the rule has neither keyword, or if what they cover depends on the value.
+   */
   closingOf(rule: Rule): Rule | undefined {
     if (rule.unevaluatedProperties === undefined && rule.unevaluatedItems === undefined) return undefined
     if (this.#closings.has(rule)) return this.#closings.get(rule)
@@ -67,7 +70,10 @@ export class Cases {
     return this.#closings.get(rule)
   }
 
-  /** Calls `visit` until it returns false. `settled` are the rules of a case that is divided further. */
+  /**
+   * Calls `visit` for each case of the rules, and returns whether all calls returned true. To divide a case further, pass its
+   * rules as `settled`.
+   */
   every(
     given: readonly Rule[],
     visit: (one: Case) => boolean,
@@ -95,7 +101,7 @@ export class Cases {
     this.#walk.descend()
     const { branches, isExclusive } = first.union
     const isDone = branches.every((branch, i) => {
-      // The other alternatives of a oneOf do not fit.
+      // A value of one alternative of a oneOf does not fit the others.
       const others = isExclusive ? [newRule({ excluded: { branches, but: i } })] : []
       return this.every([branch, ...others, ...unions], visit, rules, possible)
     })

@@ -22,12 +22,18 @@ class Comparison {
   readonly #validator: Validator
   readonly #cases: Cases
   readonly #results = new Map<string, readonly string[]>()
-  /** The pairs without a gap, in order. Each may rest on the assumption that an unfinished one before it has none. */
+  /**
+   * The keys of the pairs without a gap, in the order in which they began. Each may rest on the assumption that an unfinished one
+   * before it has none.
+   */
   readonly #passed: string[] = []
   readonly #proving = new Set<Rule>()
 
   readonly #sameness: Sameness
-  /** A reader fills in the default of a required property. A rule that only tests a value, as in "not", does not. */
+  /**
+   * True if a missing required property is allowed when it has a default. A reader fills that in. A rule that only tests a value,
+   * as in "not", does not.
+   */
   readonly #hasDefaults: boolean
   readonly #strict: Comparison
 
@@ -40,7 +46,7 @@ class Comparison {
     this.#cases = new Cases(walk, this.#validator)
   }
 
-  /** Why `reader` may refuse a value that satisfies all `writers`. */
+  /** Returns the gaps: the reasons why `reader` may refuse a value that satisfies all `writers`. */
   gaps(reader: Rule, writers: readonly Rule[]): readonly string[] {
     this.#walk.spend(1 + writers.length)
     const key = `${reader.id} ${[...new Set(writers.map(({ id }) => id))].sort()}`
@@ -53,7 +59,7 @@ class Comparison {
       this.#cases.every(writers, (one) => {
         const found = this.#caseGaps(reader, one)
         if (found.length > 0 && !this.#cases.isEmpty(one)) for (const gap of found) gaps.add(gap)
-        // One type that is wrong says enough.
+        // The first case with a gap is enough.
         return gaps.size === 0
       })
     }
@@ -89,7 +95,7 @@ class Comparison {
   #caseGaps(reader: Rule, one: Case): string[] {
     const { type, values } = one
     const rules = this.#cases.expand([reader])
-    // The validator ignores formats, so this comes before the values.
+    // Formats are checked before the listed values, because the validator ignores them.
     const format = rules.find(
       (rule) => rule.format !== undefined && !one.rules.some((w) => w.format === rule.format),
     )
@@ -189,7 +195,10 @@ class Comparison {
     return forbidden.length > 0 && this.#cases.every([rule], isForbidden, one.rules, [one.type])
   }
 
-  /** The case still says that `forbidden` is forbidden, so the proof could come back here without end. */
+  /**
+   * Whether all values of the case fit `forbidden`. It guards against recursion: the case still says that `forbidden` is
+   * forbidden, so the proof could come back here without end.
+   */
   #coversCase(forbidden: Rule, one: Case): boolean {
     if (this.#proving.has(forbidden)) return false
     this.#proving.add(forbidden)
@@ -268,7 +277,7 @@ class Comparison {
     return parts.flat()
   }
 
-  /** For the properties that nobody names, and that match none of the patterns in `except`. */
+  /** Returns the gaps for the properties that no rule names, and that match none of the patterns in `except`. */
   #restGaps(step: string, reader: Rule, { rules }: Case, except?: ReadonlyMap<string, Rule>): string[] {
     let gaps: string[] | undefined
     for (const { patterns, otherProperties } of rules) {

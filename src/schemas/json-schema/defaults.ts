@@ -38,7 +38,10 @@ export class Defaults {
     }
   }
 
-  /** The branch of a condition, or the first alternative that fits with its defaults if none fits without. */
+  /**
+   * Returns the subschema whose defaults apply: the branch of a condition, or, if no alternative of a union fits as it is, the
+   * first one that fits with its defaults.
+   */
   #chosen({ condition, union }: Rule, value: unknown): Rule | undefined {
     if (condition !== undefined)
       return this.#fits(condition.test, value) ? condition.passed : condition.failed

@@ -4,7 +4,7 @@ import { Ajv2019 } from 'ajv/dist/2019.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { invalid, isPlainObject } from '../values/index.ts'
 
-/** Draft 6 is read as draft 7, and so is an unknown one, as by Confluent. */
+/** The supported drafts. Draft 6 is read as draft 7, and so is an unknown one, as Confluent does. */
 export type Draft = 4 | 7 | 2019 | 2020
 
 const checkers = new Map<Draft, Pick<Ajv, 'validateSchema' | 'errors'>>()
@@ -20,7 +20,7 @@ export function draftOf(json: unknown): Draft {
         : 7
 }
 
-/** Checks the keywords of one schema that hold no subschemas. Error: `invalid-argument`. */
+/** Checks those keywords of one schema that hold no subschemas. Error: `invalid-argument`. */
 export function checkKeywords(
   keywords: Readonly<Record<string, unknown>>,
   draft: Draft,
@@ -36,6 +36,6 @@ export function checkKeywords(
 
 function newChecker(draft: Draft): Pick<Ajv, 'validateSchema' | 'errors'> {
   const Checker = draft === 2020 ? Ajv2020 : draft === 2019 ? Ajv2019 : Ajv
-  // It would compare each value of an enum with each other one.
+  // `uniqueItems` is removed, because it would compare each value of an enum with each other one.
   return new Checker({ strict: false, validateFormats: false, logger: false }).removeKeyword('uniqueItems')
 }

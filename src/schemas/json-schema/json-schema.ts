@@ -64,7 +64,7 @@ export class JsonSchema implements Schema {
     }
   }
 
-  /** As with Confluent, a value is validated only when it is written. */
+  /** The decoder does not validate: as with Confluent, a value is validated only when it is written. */
   decoder({ reader, valuesMax }: DecodeOptions): (bytes: Uint8Array) => unknown {
     if (reader !== undefined && !(#root in reader)) throw invalid(otherType(reader, this))
     if (reader === undefined || !reader.#mayHaveDefaults) return decodeJson
@@ -77,7 +77,7 @@ export class JsonSchema implements Schema {
   }
 }
 
-/** A copy in which a Date is a string. Refuses what JSON.stringify would turn into null or an empty object. */
+/** Returns a copy in which each Date is a string. Refuses what JSON.stringify would turn into null or an empty object. */
 function jsonOf(walk: Walk, value: unknown): unknown {
   const inner = (key: string | number, part: unknown): unknown => {
     walk.enter(key)

@@ -1,2 +1,2 @@
-// Few schemas have a pattern.
+// RE2 is loaded on demand, because few schemas have a pattern.
 exports.loadRe2 = () => require('#re2js')

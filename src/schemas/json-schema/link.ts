@@ -1,4 +1,4 @@
-/** From the JSON of a schema and its references to rules. A `$ref` is found among those documents, or is an error. */
+/** Turns the JSON of a schema and its references into rules. A `$ref` must be found among those documents, or is an error. */
 import {
   inImport,
   invalid,
@@ -14,12 +14,12 @@ import { type Bound, inPlace, type JsonType, keyOf, limitNames, newRule, type Ru
 
 type Json = Readonly<Record<string, unknown>>
 
-/** Where a schema stands. */
+/** Where a subschema is in its document. */
 interface Place {
   /** The URL that relative references start from. */
   readonly base: string
   readonly draft: Draft
-  /** For messages. */
+  /** The path to the subschema, for error messages. */
   readonly path: string
 }
 
@@ -30,7 +30,7 @@ const rulesMax = 50_000
 /** The keywords with a value that ajv must check, beside the limits. */
 const plainKeywords = ['type', 'enum', 'required', 'pattern', 'format', 'uniqueItems', 'dependentRequired']
 
-/** Error: `invalid-argument`. */
+/** Returns the root rule of a schema. Error: `invalid-argument`. */
 export function link(json: unknown, imports: readonly SchemaImport[]): Rule {
   const linker = new Linker()
   for (const { name, text } of imports) inImport(name, () => linker.document(parseJson(text), name))
@@ -41,7 +41,9 @@ export function link(json: unknown, imports: readonly SchemaImport[]): Rule {
 
 class Linker {
   readonly #rules = new Map<unknown, Rule>()
-  /** By absolute URL, and by the name of a reference. An anchor is a fragment. */
+  /**
+   * The subschemas that a `$ref` can name, by absolute URL and by the name of a reference. An anchor is a fragment of the URL.
+   */
   readonly #targets = new Map<string, readonly [unknown, Place]>()
   readonly #references: (readonly [Rule, string, Place])[] = []
   readonly #paths = new Map<Rule, string>()
@@ -91,7 +93,7 @@ class Linker {
     return this.#rule(json, { base, draft: place.draft, path: reference })
   }
 
-  /** The place inside a schema, which may have a URL of its own. */
+  /** Registers the `$id` and the anchor of a subschema. Returns the place inside it, which may have a base URL of its own. */
   #identify(json: unknown, outer: Place): Place {
     if (!isPlainObject(json)) return outer
     const id = outer.draft === 4 ? (json.id ?? json.$id) : json.$id
@@ -120,7 +122,7 @@ class Linker {
     if (json.$ref !== undefined) {
       if (typeof json.$ref !== 'string') throw invalid(`${place.path}/$ref must be a string`)
       this.#references.push([rule, json.$ref, place])
-      // Older drafts ignore all other keywords here.
+      // Older drafts ignore all other keywords beside `$ref`.
       if (place.draft < 2019) return rule
     }
     readPlainKeywords(rule, json, place)
@@ -174,7 +176,7 @@ class Linker {
 
 function readPlainKeywords(rule: Rule, given: Json, { draft, path }: Place): void {
   const json = { ...given }
-  // Draft 4 has a flag beside the bound.
+  // In draft 4, an exclusive bound is a boolean flag beside the bound.
   for (const [flag, bound] of [
     ['exclusiveMinimum', 'minimum'],
     ['exclusiveMaximum', 'maximum'],

@@ -15,7 +15,10 @@ interface NativePattern {
   stepsMax(length: number): number
 }
 
-/** For a comparison, which runs in a node: linear time, and only where RE2 and JavaScript agree. Anything else ends the walk. */
+/**
+ * Returns the matcher for comparisons, which run in a node. It uses RE2, which takes linear time, and only where RE2 and
+ * JavaScript agree. Any other pattern or text fails the walk.
+ */
 export function boundedMatcher(walk: Walk): Matcher {
   const compiled = new Map<string, { readonly size: number; readonly expression: RE2JS }>()
   const undecided = (pattern: string, text: string): never =>
@@ -24,7 +27,7 @@ export function boundedMatcher(walk: Walk): Matcher {
     if (/[^ -~]/.test(text)) undecided(pattern, text)
     let known = compiled.get(pattern)
     if (known === undefined) {
-      // RE2 writes repetitions out, and allows nested ones a product of 1,000.
+      // The compiled size is estimated first: RE2 writes repetitions out, and allows nested ones a product of 1,000.
       const counts = [...pattern.matchAll(/(\d+),?\}/g)].map(([, count]) => Number(count) || 1)
       const size =
         pattern.length *
@@ -50,8 +53,9 @@ export function boundedMatcher(walk: Walk): Matcher {
 type TimedCheck = <Result>(check: (matches: Matcher) => Result) => Result
 
 /**
- * For the values that a program publishes: all of JavaScript's syntax, as JSON Schema specifies. Only a watchdog can stop
- * JavaScript's engine, and it costs a thread. So a check begins without one, and is repeated with one if it may take long.
+ * Returns the check for the values that a program publishes. It supports all of JavaScript's pattern syntax, as JSON Schema
+ * specifies. Only a watchdog can stop JavaScript's engine, and that costs a thread. So a check begins without one, and is
+ * repeated with one if it may take long.
  */
 export function timedMatching(timeoutMs: number = checkMsMax): TimedCheck {
   const compiled = new Map<string, NativePattern>()
@@ -91,7 +95,8 @@ export function timedMatching(timeoutMs: number = checkMsMax): TimedCheck {
 function nativePattern(pattern: string): NativePattern {
   const expression = compile(pattern, 'u') ?? compile(pattern, '')
   if (expression === undefined) throw invalid(`the schema has the invalid pattern ${show(pattern)}`)
-  // Escapes and classes match in one way, and so does an exact count of them.
+  // Escapes and classes match in only one way, and so does an exact count of them. They cause no backtracking, and are
+  // simplified.
   const shape = pattern.replace(/\\[^1-9k]|\[(?:\\.|[^\\\]])*\]/gs, 'x').replace(/(?<!\))\{\d+\}/g, '')
   // A repeated group can take exponential time.
   if (/\)[*+{]|\\/.test(shape)) return { expression, stepsMax: () => Infinity }

@@ -7,7 +7,7 @@ import {
   wholeValueOf,
 } from '../values/index.ts'
 
-/** A number is one of "integer" and "fraction", so that no two types overlap. */
+/** The types of JSON values. A number is either "integer" or "fraction", so that no two types overlap. */
 export const jsonTypes = ['null', 'boolean', 'integer', 'fraction', 'string', 'array', 'object'] as const
 export type JsonType = (typeof jsonTypes)[number]
 
@@ -40,7 +40,7 @@ export const limitNames = [
 export interface Rule {
   readonly id: number
   types: readonly JsonType[]
-  /** Of `enum` and `const`, by `keyOf`. */
+  /** The values that `enum` and `const` allow, by their `keyOf`. */
   values?: ReadonlyMap<string, unknown> | undefined
   default?: unknown
   readonly limits: { [Name in (typeof limitNames)[number]]?: Bound }
@@ -49,12 +49,12 @@ export interface Rule {
   isUnique?: boolean
   /** A value must also satisfy these: `allOf`, `$ref`, and one rule for each of `anyOf`, `oneOf` and `if`. */
   readonly all: Rule[]
-  /** Only in a rule that has nothing else. */
+  /** The alternatives of `anyOf`, or with `isExclusive` of `oneOf`. A rule with this field has no other constraint. */
   union?: { readonly branches: readonly Rule[]; readonly isExclusive: boolean }
-  /** Likewise. */
+  /** `if`, `then` and `else`. A rule with this field has no other constraint. */
   condition?: { readonly test: Rule; readonly passed: Rule | undefined; readonly failed: Rule | undefined }
   not?: Rule | undefined
-  /** Only in a case of a comparison: the alternatives of a `oneOf` that the value does not fit. */
+  /** The alternatives of a `oneOf`, of which the value fits none but the one at `but`. Only the cases of a comparison have it. */
   excluded?: { readonly branches: readonly Rule[]; readonly but: number }
   required: readonly string[]
   properties: ReadonlyMap<string, Rule>
@@ -62,7 +62,7 @@ export interface Rule {
   otherProperties?: Rule | undefined
   unevaluatedProperties?: Rule | undefined
   propertyNames?: Rule | undefined
-  /** What the object must satisfy if it has the property. */
+  /** By the name of a property, the rule that the object must satisfy if it has that property. */
   dependents: ReadonlyMap<string, Rule>
   firstItems: readonly Rule[]
   otherItems?: Rule | undefined
@@ -73,7 +73,7 @@ export interface Rule {
 const none: ReadonlyMap<string, Rule> = new Map()
 let lastId = 0
 
-/** Without `parts` it allows everything. */
+/** Returns a new rule. Without `parts` it allows everything. */
 export function newRule(parts: Partial<Rule> = {}): Rule {
   const maps = { properties: none, patterns: none, dependents: none }
   return {
@@ -101,7 +101,7 @@ export function typesText(types: readonly JsonType[]): string {
   return names.map((type) => (type === 'fraction' ? 'number' : type)).join(' or ') || 'no value'
 }
 
-/** The same for equal values. */
+/** Returns a text that is the same for equal JSON values. */
 export function keyOf(value: unknown): string {
   const key = printJson(value, { isSorted: true })
   return key === '-0' ? '0' : key
@@ -119,7 +119,7 @@ export function inPlace({ all, union, condition, not, dependents }: Rule): Rule[
   return parts.filter((part) => part !== undefined)
 }
 
-/** In decimal, as the numbers are written: 0.3 is a multiple of 0.1. */
+/** Whether `value` is a multiple of `divisor`. It computes in decimal, as the numbers are written: 0.3 is a multiple of 0.1. */
 export function isMultiple(value: Numeric, divisor: Bound): boolean {
   const [a, b] = [readDigits(String(value)), readDigits(String(divisor))]
   if (a === undefined || b === undefined) return false

@@ -1,7 +1,10 @@
 import type { Walk } from '../values/index.ts'
 import type { Rule } from './rules.ts'
 
-/** Finds rules that are written alike, with all that they lead to. So a part that no proof handles may stay as it is. */
+/**
+ * Finds rules that are written alike, including all rules that they lead to. So a part of a schema about which nothing can be
+ * proven is still compatible if it has not changed.
+ */
 export class Sameness {
   readonly #walk: Walk
   readonly #known = new Map<string, boolean>()
@@ -48,7 +51,10 @@ function isRule(value: object | null): value is Rule {
   return value !== null && 'id' in value
 }
 
-/** Users' values are left out: the keys of `values` say it all, and a default changes nothing that is allowed. */
+/**
+ * Returns the members to compare. JSON values of the user are left out: the keys of `values` stand for them, and a default
+ * changes nothing that is allowed.
+ */
 function membersOf(value: object): ReadonlyMap<unknown, unknown> {
   if (value instanceof Map) return value
   const members = isRule(value)

@@ -17,7 +17,7 @@ export class Validator {
     this.#matches = matches
   }
 
-  /** The first problem, with its path. */
+  /** Returns the first problem of the value, with its path, or undefined if the value satisfies the rule. */
   problemOf(rule: Rule, value: unknown, outer?: Evaluated): string | undefined {
     this.#walk.descend()
     const isTracked = outer ?? rule.unevaluatedProperties ?? rule.unevaluatedItems
@@ -32,7 +32,7 @@ export class Validator {
     return problem
   }
 
-  /** The rules that `rule` has for a property, but for `unevaluatedProperties`. */
+  /** Returns the rules that `rule` has for a property, except `unevaluatedProperties`. */
   rulesOf({ properties, patterns, otherProperties }: Rule, name: string): Rule[] {
     const rules = [...patterns].flatMap(([pattern, rule]) => (this.#matches(pattern, name) ? rule : []))
     const rule = properties.get(name) ?? (rules.length === 0 ? otherProperties : undefined)
