@@ -13,16 +13,16 @@ import {
 } from './snapshot.ts'
 import { fetchEach, gapsIn, strangersIn } from './verify.ts'
 
-/** Exists for a moment, to use up an id. */
+/** A subject that exists for a moment, to use up an id. */
 const scratchSubject = 'quorate-import-scratch'
 
 export type Moved =
-  /** The target is still closed. */
+  /** The move has failed, and the target is still closed. */
   | { readonly problems: readonly string[] }
   | {
       readonly versionCount: number
       readonly subjectCount: number
-      /** That the target has now. */
+      /** The mode that the target has after the move. */
       readonly mode: string
       /** The schemas that the target serves and cannot parse, each with the cause. */
       readonly unreadable: readonly string[]
@@ -35,7 +35,10 @@ interface Registries {
   onCopied?(): void
 }
 
-/** Errors: those of `RegistryRequests`, if the target was not closed. */
+/**
+ * Copies the source into the target. Throws the errors of `RegistryRequests` only until the target is closed. Later ones are
+ * `problems`.
+ */
 export async function moveRegistry(registries: Registries): Promise<Moved> {
   await close(registries)
   try {
@@ -51,7 +54,8 @@ async function close({ source, target }: Registries): Promise<void> {
     await write(target, 'the mode IMPORT', 'PUT', '/mode', { mode: 'IMPORT' })
   } catch (error) {
     if (!isQuorateError(error, 'invalid-argument')) throw error
-    // The target is in use. A wrong or swapped address should not close it.
+    // The target has subjects, so it refuses the mode without `force`. It is forced only if the source has subjects too, because
+    // a wrong or swapped address should not close it.
     if ((await readSubjects(source)).size === 0)
       throw new QuorateError(
         'invalid-argument',
@@ -66,7 +70,7 @@ async function moveIntoClosed(registries: Registries): Promise<Moved> {
   await deleteScratch(target)
   const wanted = await readSource(source)
   const held = await readSnapshot(target)
-  // Only the whole source can tell whether the schemas of the target came from it.
+  // If the source was not read completely, nobody can tell whether the schemas in the target came from it.
   const isUnclear = wanted.problems.length > 0 && held.versions.size > 0
   const obstacles = isUnclear ? wanted.problems : [...held.problems, ...strangersIn(held, wanted)]
   if (obstacles.length > 0) return { problems: obstacles }
@@ -99,7 +103,10 @@ async function readSource(source: RegistryRequests): Promise<Snapshot> {
   }
 }
 
-/** Returns the refusals. It goes on after one, so that a run shows all that must be mended. */
+/**
+ * Copies settings and versions, and returns the target's refusals. It goes on after one, so that a run shows all that must be
+ * mended.
+ */
 async function copy({ target, onCopied }: Registries, wanted: Snapshot, held: Snapshot): Promise<string[]> {
   const refusals: string[] = []
   const attempt = (request: Promise<unknown>): Promise<unknown> =>
@@ -115,7 +122,8 @@ async function copy({ target, onCopied }: Registries, wanted: Snapshot, held: Sn
     if (config !== undefined) await attempt(write(target, what, 'PUT', pathOf('config', subject), config))
   }
   const versions = [...wanted.versions.values()].sort((left, right) => left.id - right.id)
-  // The ids of permanently deleted schemas may still be in records. The scratch schema takes one that no record has.
+  // The ids of permanently deleted schemas may still be in records, so the target must not give them out. A scratch schema moves
+  // its counter past them, with an id that no record has.
   if (Math.max(held.lastId, versions.at(-1)?.id ?? -1) < wanted.lastId) {
     const scratch = { schema: '"null"', id: wanted.lastId + 1, version: 1 }
     await write(target, 'the next id', 'POST', `/subjects/${scratchSubject}/versions?deleted=true`, scratch)
@@ -129,7 +137,10 @@ async function copy({ target, onCopied }: Registries, wanted: Snapshot, held: Sn
   return refusals
 }
 
-/** Ids are in this order too, unless the source was itself filled by an import. */
+/**
+ * Yields the versions so that each comes after those it refers to. Ids have this order too, unless the source was filled by an
+ * import.
+ */
 function* referencesFirst(versions: readonly HeldVersion[]): Generator<HeldVersion, void, void> {
   const waiting = new Map(versions.map((each) => [placeOf(each), each]))
   for (let before = Infinity; waiting.size < before;) {

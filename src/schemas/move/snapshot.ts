@@ -6,10 +6,10 @@ import { isPlainObject, type SchemaReference, type SchemaType } from '../values/
 
 type Json = Readonly<Record<string, unknown>>
 
-/** Requests at a time. */
+/** The most concurrent requests. */
 const lanesMax = 8
 
-/** The fields have the names of the API, so a version can be sent as a request. */
+/** One version of a subject. The fields have the names of the API, so a version can be sent as a request. */
 export interface HeldVersion {
   readonly subject: string
   readonly version: number
@@ -23,24 +23,27 @@ export interface HeldVersion {
   readonly ruleSet: unknown
 }
 
-/** Undefined where nothing is set. */
+/** The settings of a subject or of the registry. A field is undefined if nothing is set. */
 export interface HeldSettings {
   readonly config: Json | undefined
   readonly mode: unknown
 }
 
 export interface Snapshot {
-  /** By `placeOf`. */
+  /** All versions, by their `placeOf`. */
   readonly versions: ReadonlyMap<string, HeldVersion>
-  /** By subject. Those of the registry have none. */
+  /** The settings, by subject. Those of the registry have the key undefined. */
   readonly settings: ReadonlyMap<string | undefined, HeldSettings>
   /** The highest id that was given out, also if its schema is gone. */
   readonly lastId: number
-  /** What is missing, and why. */
+  /** What could not be read, and why. */
   readonly problems: readonly string[]
 }
 
-/** It is consistent only if nothing changes meanwhile. Errors: those of `RegistryRequests`, unless they concern one subject. */
+/**
+ * Reads all that a registry holds. The result is consistent only if nothing changes meanwhile. Errors: those of
+ * `RegistryRequests`, except that errors about one subject become `problems`.
+ */
 export async function readSnapshot(registry: RegistryRequests): Promise<Snapshot> {
   const versions = new Map<string, HeldVersion>()
   const settings = new Map<string | undefined, HeldSettings>([
@@ -58,7 +61,7 @@ export async function readSnapshot(registry: RegistryRequests): Promise<Snapshot
       }
     } catch (error) {
       if (!isQuorateError(error)) throw error
-      // Each further subject would wait as long.
+      // After a timeout the other subjects are skipped, because each would wait as long.
       isDown ||= error.retriable
       problems.push(error.message)
     }
@@ -91,7 +94,7 @@ export async function readSettings(
   return { config, mode: mode?.mode }
 }
 
-/** Undefined for the status 404. */
+/** Returns the JSON object at a path, or undefined for the status 404. */
 export async function readObject(
   registry: RegistryRequests,
   what: string,
@@ -136,7 +139,7 @@ async function readVersions(registry: RegistryRequests, subject: string): Promis
   const [what, path] = [`the versions of ${subject}`, `${pathOf('subjects', subject)}/versions`]
   const all = await readList(registry, what, `${path}?deleted=true`)
   if (all === undefined) throw unexpected(what)
-  // Only newer registries say in a version whether it is deleted.
+  // The live versions are listed too, because only newer registries say in a version whether it is deleted.
   const live = await readList(registry, what, `${path}?deleted=false`)
   const versions: HeldVersion[] = []
   for (const name of all) {
@@ -166,7 +169,10 @@ async function readLastId(registry: RegistryRequests, highest: number): Promise<
   return Math.max(highest, typeof reply?.maxId === 'number' ? reply.maxId : 0)
 }
 
-/** A registry may cut a list short, or know no pages. So this asks for more until nothing is new. `path` has a query. */
+/**
+ * Returns the items of a list, or undefined for the status 404. A registry may cut a list short, or ignore `offset`, so this asks
+ * for more until nothing is new. `path` must have a query.
+ */
 async function readList(
   registry: RegistryRequests,
   what: string,

@@ -4,10 +4,10 @@ import type { RegistryRequests } from '../client/index.ts'
 import { type HeldVersion, inLanes, placeOf, readObject, type Snapshot, titleOf } from './snapshot.ts'
 
 const versionFields = ['id', 'guid', 'schemaType', 'schema', 'references', 'deleted'] as const
-/** The target refuses any other setting that has an effect. */
+/** The settings that are compared. The target refuses any other setting that has an effect. */
 const configFields = ['compatibilityLevel', 'normalize', 'validateNewSchemas']
 
-/** The schemas that were registered at the target under an id that records of the source may carry. */
+/** Returns a finding for each schema that was registered at the target under an id that records of the source may carry. */
 export function strangersIn(target: Snapshot, source: Snapshot): string[] {
   const held = [...target.versions.values()]
   const moved = new Set(
@@ -21,7 +21,7 @@ export function strangersIn(target: Snapshot, source: Snapshot): string[] {
     )
 }
 
-/** What `copy` lacks of `original`, but for the modes. It may have more. */
+/** Returns what `copy` lacks of `original`, apart from the modes. The copy may have more. */
 export function gapsIn(copy: Snapshot, original: Snapshot): string[] {
   const gaps = [...copy.problems]
   for (const [place, wanted] of original.versions) {
@@ -35,7 +35,7 @@ export function gapsIn(copy: Snapshot, original: Snapshot): string[] {
     const field = configFields.find((name) => (config[name] ?? found[name]) !== found[name])
     if (field !== undefined) gaps.push(`${titleOf(subject)} differs in "${field}"`)
   }
-  // The registry tells its highest id only together with a schema.
+  // The highest id is compared only if there are versions, because a registry tells it only together with a schema.
   if (original.versions.size > 0 && copy.lastId < original.lastId)
     gaps.push(`the id ${original.lastId} is still free`)
   return gaps
