@@ -67,7 +67,10 @@ function typeProblem(reader: ValueType, writer: ValueType): string | undefined {
   return `the reader's ${wanted} cannot read the writer's ${given}`
 }
 
-/** Repeated numbers are packed, which a reader of one number cannot read. */
+/**
+ * Returns why the labels of two fields are incompatible, if they are. Repeated numbers are packed, which a reader of one number
+ * cannot read.
+ */
 function labelProblem(reader: FieldType, writer: FieldType): string | undefined {
   if (['bytes', 'message', 'map'].includes(familyOf(reader.type)) || reader.label === writer.label)
     return undefined

@@ -25,7 +25,7 @@ class Decoder {
     this.#isBigint = isBigint
   }
 
-  /** A message that comes twice is merged into the `earlier` one. */
+  /** Decodes a message. If its field occurs a second time, the message is merged into the `earlier` one. */
   message(input: ScalarReader, writer: MessageType, reader: MessageType, earlier?: Fields): Fields {
     const walk: Walk = this.#walk
     const fields = earlier ?? this.#empty(reader)
@@ -122,7 +122,7 @@ class Decoder {
     }
   }
 
-  /** Where Protobuf would cut a value that the reader's type cannot hold, this fails. */
+  /** Converts an integer to the reader's type. Where Protobuf would cut a value that the type cannot hold, this fails. */
   #integer(type: ValueType, value: Integer): unknown {
     if (type.kind === 'bool')
       return value === 0 || value === 1 ? value === 1 : this.#walk.expected('a boolean', value)

@@ -22,7 +22,9 @@ export function descriptorType(types: Types, name: string): MessageType {
   return types.message(`.google.protobuf.${name}`)
 }
 
-/** `types` must contain the file. Options that no file defines are left out. */
+/**
+ * Returns the file as an encoded FileDescriptorProto. `types` must contain the file. Options that no file defines are left out.
+ */
 export function encodeDescriptor(file: ProtoFile, types: Types): Uint8Array {
   const declared = (kind: string, { name, options }: Declared, scope: string): Part => {
     const { value } = readOptions(types, descriptorType(types, `${kind}Options`), scope, options)
@@ -103,7 +105,10 @@ export function encodeDescriptor(file: ProtoFile, types: Types): Uint8Array {
   return encodeMessage(descriptorType(types, 'FileDescriptorProto'), descriptor)
 }
 
-/** Keeps the options that `types` define. The result is not checked: print and parse it. */
+/**
+ * Returns the file in an encoded FileDescriptorProto, with the options that `types` define. The result is not checked, so the
+ * caller should print and parse it.
+ */
 export function decodeDescriptor(bytes: Uint8Array, types: Types): ProtoFile {
   const fileType = descriptorType(types, 'FileDescriptorProto')
   const file: Part = decodeMessage(new ScalarReader(bytes, new Walk(valuesMax)), fileType, fileType, {})
@@ -196,12 +201,12 @@ function list(value: unknown): Part[] {
   return value as Part[]
 }
 
-/** `past` is 1 where the end is not included. */
+/** Returns ranges that include both ends. `past` is 1 if the descriptor's ends are exclusive, and otherwise 0. */
 function ranges(value: unknown, past: number): Range[] {
   return list(value).map(({ start = 0, end = 0 }) => [Number(start), Number(end) - past])
 }
 
-/** So that a name cannot become several tokens when it is printed. */
+/** Returns the name, and throws unless it is one token. Otherwise it could become several when it is printed. */
 function word(value: unknown): string {
   if (typeof value === 'string' && /^[\w.+-]+$/.test(value)) return value
   throw invalid(`${show(value)} is no name`)

@@ -113,7 +113,7 @@ function keyOf(text: string): unknown {
 
 export function isZero(type: ValueType, value: unknown): boolean {
   if (type.kind === 'enum') {
-    // An absent field means the first value, so 0 must be written if that is another.
+    // An absent field means the enum's first value, so 0 must be written if the first value is not 0.
     const number = typeof value === 'string' ? type.numbers.get(value) : value
     return number === 0 && type.numbers.values().next().value === 0
   }

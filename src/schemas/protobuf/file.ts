@@ -4,12 +4,12 @@
 export type OptionValue = string | readonly OptionValue[] | { readonly fields: readonly Option[] }
 
 export interface Option {
-  /** Such as `packed` or `(confluent.field_meta).doc`. */
+  /** The name as it is written, such as `packed` or `(confluent.field_meta).doc`. */
   readonly name: string
   readonly value: OptionValue
 }
 
-/** Both ends are included. */
+/** A range of numbers, which includes both ends. */
 export type Range = readonly [number, number]
 
 export interface Declared {
@@ -20,7 +20,7 @@ export interface Declared {
 export interface Field extends Declared {
   readonly number: number
   readonly label: 'optional' | 'required' | 'repeated' | undefined
-  /** For a map, of its values. */
+  /** The name of the type. For a map, it is the type of the values. */
   readonly type: string
   readonly keyType?: string | undefined
   readonly oneof?: string | undefined
@@ -101,7 +101,10 @@ function entryOf({ name, keyType = '', type }: Field, syntax: ProtoFile['syntax'
   }
 }
 
-/** The same message without map fields. Their entries come last, as with Confluent, so that other messages keep their indexes. */
+/**
+ * Returns the message with each map field as a repeated field of a nested entry message. These come last, as with Confluent, so
+ * that other messages keep their indexes.
+ */
 export function withEntries(message: Message, syntax: ProtoFile['syntax']): Message {
   const messages = [...message.messages]
   const fields = message.fields.map((field): Field => {

@@ -1,6 +1,6 @@
 /**
- * From JSON to the values that `encodeMessage` takes. The JSON may spell out each field as `decodeMessage` returns it, or follow
- * Protobuf's JSON mapping: names in lowerCamelCase, numbers in strings, and short forms for the well-known types.
+ * Converts JSON to the values that `encodeMessage` takes. The JSON may spell out each field as `decodeMessage` returns it, or
+ * follow Protobuf's JSON mapping: names in lowerCamelCase, numbers in strings, and short forms for the well-known types.
  */
 import {
   bytesOf,
@@ -21,16 +21,19 @@ import type { FieldType, MessageType, Types, ValueType } from './types.ts'
 type Fields = Record<string, unknown>
 
 const wrapperName = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/
-/** With the wrappers, these are no object of their fields in the mapping. */
+/** In the JSON mapping, these types and the wrappers have a special form instead of an object of their fields. */
 const specialName = /^google\.protobuf\.(Any|Timestamp|Duration|FieldMask|Struct|Value|ListValue)$/
 const valueKind = /^(null|number|string|bool|struct|list)_value$/
 const timestamp = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/
 const duration = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?s$/
-/** From the year 1 to the year 9999. */
+/** The range of a Timestamp: from the year 1 to the year 9999. */
 const [timestampSecondsMin, timestampSecondsMax] = [-62_135_596_800, 253_402_300_799]
 const durationSecondsMax = 315_576_000_000
 
-/** Error: `invalid-argument`. A value of a wrong type is left for the encoder to refuse. */
+/**
+ * Converts JSON to a value of the message type. A value of a wrong type is left for the encoder to refuse. Error:
+ * `invalid-argument`.
+ */
 export function messageFromJson(types: Types, type: MessageType, json: unknown): unknown {
   return new JsonMapping(types).value(type, json)
 }
@@ -86,7 +89,7 @@ class JsonMapping {
     return this.#list(json, (item) => this.value(type, item))
   }
 
-  /** Undefined if the JSON is not the short form of a well-known type. */
+  /** Returns the fields for the short form of a well-known type, or undefined if the JSON is no such form. */
   #wellKnown(type: MessageType, json: unknown): Fields | undefined {
     if (wrapperName.test(type.name))
       return isPlainObject(json) ? undefined : this.#fields(type, { value: json })
@@ -176,7 +179,10 @@ function jsonNameOf({ name, jsonName }: FieldType): string {
   return typeof jsonName === 'string' ? unquoteText(jsonName) : camelCase(name)
 }
 
-/** The mapping would take any object for a Struct. One that looks exactly like a decoded Struct is that Struct. */
+/**
+ * Whether the JSON looks exactly like a decoded Struct. It is then taken as that Struct, although the mapping would read any
+ * object as the content of one.
+ */
 function isSpelledStruct(json: unknown): boolean {
   if (!isPlainObject(json) || Object.keys(json).join() !== 'fields') return false
   return isPlainObject(json.fields) && Object.values(json.fields).every(isSpelledValue)

@@ -14,7 +14,7 @@ const controls: Readonly<Record<string, string>> = {
 const escapes =
   /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|((?:u[\da-fA-F]{4})(?:\\u[\da-fA-F]{4})*)|U(00[01][\da-fA-F]{5})|(.))/gs
 
-/** The bytes of a literal with its quotes. */
+/** Returns the bytes of a literal, which is given with its quotes. */
 export function unquote(literal: string): Uint8Array {
   const latin1 = (text: string): string => latin1FromBytes(utf8Encode(text))
   const replace = (
@@ -43,7 +43,7 @@ export function unquoteText(literal: string): string {
   return text
 }
 
-/** Text stays readable. Bytes that are not UTF-8 are written in octal. */
+/** Returns a literal with its quotes. Text stays readable, and bytes that are not UTF-8 are written in octal. */
 export function quote(given: string | Uint8Array): string {
   const text = typeof given === 'string' ? given : utf8Decode(given)
   const special = text === undefined ? /[^ -~]|["\\]/g : /[^ -~\x80-\uffff]|["\\]/g

@@ -4,7 +4,10 @@ import { camelCase, isMapEntry, within } from './file.ts'
 import { readOptions, writeOptions } from './options.ts'
 import type { Types } from './types.ts'
 
-/** Full names, maps without their entries, and a fixed order of all but the messages, whose indexes are in records. */
+/**
+ * Returns the normal form of a file: full names, map fields without their entry messages, and a fixed order of everything but the
+ * messages, whose indexes are in records.
+ */
 export function normalize(file: ProtoFile, types: Types): ProtoFile {
   const fullName = (name: string, scope: string): string => {
     const type = types.resolve(name, scope)
@@ -39,7 +42,8 @@ export function normalize(file: ProtoFile, types: Types): ProtoFile {
     enums: enums.map((one) => ({
       ...declared('Enum', one, scope),
       reserved: sortedRanges(one.reserved),
-      // The first value is the default, and the first name of a number is the one that is shown.
+      // The first value stays first, because it is the default. The sort is stable, because the first name of a number is the one
+      // shown.
       values: [...one.values.slice(0, 1), ...sorted(one.values.slice(1), ({ number }) => number)].map(
         (value) => declared('EnumValue', value, scope),
       ),

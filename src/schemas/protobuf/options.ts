@@ -1,4 +1,4 @@
-/** Options as they are written, and as values of the messages of descriptor.proto, such as FieldOptions. */
+/** Converts between options as they are written, and values of the messages of descriptor.proto, such as FieldOptions. */
 import { isQuorateError } from '../../base/util/index.ts'
 import { invalid, isBytes, narrow, own, setOwn } from '../values/index.ts'
 import { encodeMessage, isZero } from './encode.ts'
@@ -8,7 +8,9 @@ import type { FieldType, MessageType, Types, ValueType } from './types.ts'
 
 type Fields = Record<string, unknown>
 
-/** The options that are defined and valid, as a value of `type`, and the others. Confluent accepts those too. */
+/**
+ * Returns the options that are defined and valid as a value of `type`, and the others as `unknown`. Confluent accepts those too.
+ */
 export function readOptions(
   types: Types,
   type: MessageType,
@@ -63,7 +65,7 @@ export function readOptions(
   return { value, unknown }
 }
 
-/** The reverse. A repeated option is written once for each value. */
+/** The reverse of `readOptions`. A repeated option is written once for each value. */
 export function writeOptions(type: MessageType, value: Fields | undefined): Option[] {
   return fieldsOf(type, value ?? {}).flatMap(({ name, value: given }) =>
     [given].flat().map((one) => ({ name: name.replace(/^\[(.*)\]$/, '($1)'), value: one })),

@@ -1,4 +1,4 @@
-/** From the objects of protobufjs to a file. Its parser makes no code; only its encoders and decoders would. */
+/** Builds a `ProtoFile` from the objects of protobufjs. Its parser generates no code; only its encoders and decoders would. */
 import protobuf from 'protobufjs'
 import { messageOf } from '../../base/util/index.ts'
 import { invalid, show } from '../values/index.ts'
@@ -8,7 +8,7 @@ import { type Prepared, prepare, unescapedType } from './prepare.ts'
 
 type Options = Readonly<Record<string, unknown>> | undefined
 
-/** Checks the grammar, and names and numbers within each declaration. Error: `invalid-argument`. */
+/** Parses a .proto file. It checks the grammar, and the names and numbers within each declaration. Error: `invalid-argument`. */
 export function parseProto(source: string): ProtoFile {
   const { text, masked, extendees, ...head } = prepare(source)
   let root: protobuf.Root
@@ -91,7 +91,7 @@ class Reader {
 
   #message(type: protobuf.Type): Message {
     const fields = type.fieldsArray.map((field) => this.#field(field))
-    // protobufjs adds a oneof for each optional field.
+    // Only the oneofs that fields use are kept, because protobufjs adds one for each optional field.
     const used = new Set(fields.map(({ oneof }) => oneof))
     const oneofs = type.oneofsArray.filter(({ name }) => used.has(name))
     return {

@@ -13,25 +13,31 @@ const firstTokens = /^(;|syntax|edition|package|import|option|message|enum|servi
 const openers: Readonly<Record<string, string>> = { '}': '{', ']': '[', ')': '(' }
 const wordLengthMax = 500
 const depthMax = 32
-/** protobufjs looks at all fields of a message for each one that it adds. This allows one message of 2,000. */
+/**
+ * The limit for pairs of fields within messages, because protobufjs looks at all fields of a message for each one that it adds.
+ * It allows one message of 2,000 fields.
+ */
 const fieldPairsMax = 2_010_000
 
 export interface Prepared extends Pick<ProtoFile, 'syntax' | 'package' | 'imports' | 'options'> {
   /** The declarations, on their original lines. An option there is `oN = 0`, where N is its index in `masked`. */
   readonly text: string
   readonly masked: readonly Option[]
-  /** An `extend` block is a message there. By its name, this has the message that it extends. */
+  /**
+   * In `text`, each `extend` block is a message with a placeholder name. This maps that name to the message that the block
+   * extends.
+   */
   readonly extendees: ReadonlyMap<string, string>
 }
 
-/** Error: `invalid-argument`. */
+/** Returns a text that protobufjs parses rightly, and what was taken out of it. Error: `invalid-argument`. */
 export function prepare(source: string): Prepared {
   const input: Tokens = new Tokens(source)
   const imports: { path: string; isPublic: boolean }[] = []
   const options: Option[] = []
   const masked: Option[] = []
   let [syntax, name, text, line, fieldPairs] = ['proto2', '', '', 1, 0]
-  /** For each open block, how many fields its message has.  */
+  /** For each open block, how many fields its message has. */
   const blocks: { isEnum: boolean; fields: number }[] = []
   const extendees = new Map<string, string>()
   let statement: string[] = []
@@ -68,10 +74,10 @@ export function prepare(source: string): Prepared {
         })
       input.expect(';')
     } else if (first === 'extend' && block?.isEnum !== true) {
-      const standIn = `_extension${extendees.size}`
-      extendees.set(standIn, input.next())
+      const placeholder = `_extension${extendees.size}`
+      extendees.set(placeholder, input.next())
       statement.push(first)
-      emit(`message ${standIn}`)
+      emit(`message ${placeholder}`)
     } else if (token === '[') {
       const list = [input.option()]
       while (input.skip(',')) list.push(input.option())
@@ -104,17 +110,23 @@ export function prepare(source: string): Prepared {
   return { syntax, package: name, imports, options, masked, extendees, text: `syntax = "${syntax}";${text}` }
 }
 
-/** In an enum, protobufjs takes `max` for 2^31 - 1. Stored schemas may have values between that and the last field number. */
+/**
+ * Replaces `max` in the reserved range of an enum by the last field number. protobufjs would take it for 2^31 - 1, and stored
+ * schemas may have values between the two.
+ */
 function inEnum(token: string, [keyword]: readonly string[]): string {
   return keyword === 'reserved' && /^(max|Max|MAX)$/.test(token) ? `${fieldNumberMax}` : token
 }
 
-/** At the start of a field, protobufjs takes these types for the keywords of editions, in every syntax. */
+/**
+ * Renames the types `export` and `local`. At the start of a field, protobufjs takes them for the keywords of editions, in every
+ * syntax.
+ */
 function escapedType(type: string): string {
   return type === 'export' || type === 'local' ? `_type_${type}` : type
 }
 
-/** The type of a field as the source has it. */
+/** Undoes `escapedType`. */
 export function unescapedType(type: string): string {
   return type.replace(/^_type_(export|local)$/, '$1')
 }
@@ -139,7 +151,7 @@ export function checkOutline(source: string): void {
 }
 
 class Tokens {
-  /** Of the last token that was taken. */
+  /** The line of the last token that was taken. */
   line = 1
   readonly #source: string
   readonly #pattern = new RegExp(tokens)
@@ -173,7 +185,7 @@ class Tokens {
     return token === wanted ? token : this.fail(`expected "${wanted}", not ${show(token)}`)
   }
 
-  /** Adjacent literals as one. */
+  /** Reads a string. Adjacent literals are joined into one. */
   string(): string {
     const parts: Uint8Array[] = []
     while (isString(this.#ahead)) parts.push(unquote(this.next()))

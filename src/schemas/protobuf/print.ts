@@ -92,7 +92,7 @@ function block(head: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [`${head} {}`] : [`${head} {`, ...lines.map((line) => line && `  ${line}`), '}']
 }
 
-/** With an empty line between them. */
+/** Joins the parts that have lines, with an empty line between them. */
 function sections(...parts: readonly (readonly string[])[]): string[] {
   return parts.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1)
 }

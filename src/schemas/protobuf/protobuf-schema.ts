@@ -40,7 +40,7 @@ export class ProtobufSchema implements Schema {
     this.#types = new Types(findFile)
     this.#file = read(text, new Types(wellKnownFile))
     this.#top = { package: this.#file.package, messages: this.#types.add(this.#file) }
-    // Only now are the custom options of a descriptor known.
+    // A descriptor is read again, because its custom options are known only now that its types are added.
     if (descriptorBytes(text) !== undefined) this.#file = read(text, this.#types)
     this.canonical = printProto(this.#file)
   }

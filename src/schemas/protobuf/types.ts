@@ -3,7 +3,7 @@ import { inImport, invalid, show } from '../values/index.ts'
 import type { Enum, Field, OptionValue, ProtoFile, Scope } from './file.ts'
 import { fieldNumberMax, isMapEntry, optionOf, withEntries, within } from './file.ts'
 
-/** The wire type, the number in a descriptor, and the group within which a field may change its type. */
+/** For each scalar type: its wire type, its number in a descriptor, and the family within which a field may change its type. */
 export const scalars = {
   double: { wire: 1, code: 1, family: 'double' },
   float: { wire: 5, code: 2, family: 'float' },
@@ -29,21 +29,23 @@ export interface EnumType {
   readonly name: string
   readonly numbers: ReadonlyMap<string, number>
   readonly symbols: ReadonlyMap<number, string>
-  /** In proto2, readers take a number without a name for an absent field. */
+  /** True in proto2, where readers treat a number without a name as an absent field. */
   readonly isClosed: boolean
 }
 
 export interface MessageType {
   readonly kind: 'message'
-  /** With the package. */
+  /** The full name, with the package. `localName` is without it. */
   readonly name: string
   readonly localName: string
   readonly isMapEntry: boolean
-  /** In the order of their numbers, as other serializers write them: the bytes of a key decide its partition. */
+  /**
+   * The fields by number, in ascending order. Other serializers write them so too, and the bytes of a key decide its partition.
+   */
   readonly fields: Map<number, FieldType>
-  /** An extension is named `[full.name]`. */
+  /** The fields by name. An extension is named `[full.name]`. */
   readonly byName: Map<string, FieldType>
-  /** In the order of their indexes. */
+  /** The nested messages, in the order of their indexes. */
   readonly nested: readonly MessageType[]
 }
 
@@ -51,7 +53,7 @@ export type ValueType = { readonly kind: Scalar; readonly name: Scalar } | EnumT
 
 export interface FieldType extends Pick<Field, 'name' | 'number' | 'label' | 'oneof'> {
   readonly type: ValueType
-  /** Otherwise an absent field is zero, and zero is not written. */
+  /** True if an absent field differs from zero. Otherwise an absent field reads as zero, and zero is not written. */
   readonly hasPresence: boolean
   readonly isPacked: boolean
   /** The option `json_name`, as it is written. */
@@ -62,7 +64,7 @@ export function wireOf({ kind }: ValueType): number {
   return kind === 'message' ? 2 : kind === 'enum' ? 0 : scalars[kind].wire
 }
 
-/** Types of one family can read each other's bytes. */
+/** Returns the family of a type. Types of one family can read each other's bytes. */
 export function familyOf(type: ValueType): string {
   if (type.kind === 'message') return type.isMapEntry ? 'map' : 'message'
   return type.kind === 'enum' ? 'varint' : scalars[type.kind].family
@@ -73,7 +75,7 @@ export class Types {
   readonly #extensions = new Map<string, FieldType>()
   /** The full names of all types, and of the packages that they are in. */
   readonly #scopes = new Set<string>()
-  /** False while a file is being added. */
+  /** The imported files by path. The value is false while a file is being added, which detects cycles. */
   readonly #isAdded = new Map<string, boolean>()
   readonly #findFile: (path: string) => ProtoFile | undefined
 
@@ -91,10 +93,10 @@ export class Types {
     this.#isAdded.set(path, true)
   }
 
-  /** Returns the messages at the top of the file. Error: `invalid-argument`. */
+  /** Adds the types of a file and its imports, and returns the file's top-level messages. Error: `invalid-argument`. */
   add(file: ProtoFile): MessageType[] {
     for (const { path } of file.imports) this.import(path)
-    // Fields may name types that come later.
+    // Fields are resolved after all types are declared, because they may name types that come later.
     const later: (() => void)[] = []
     const declare = ({ messages, enums, extensions }: Scope, scope: string): MessageType[] => {
       for (const declaration of enums) this.#define(enumType(declaration, scope, file))
@@ -124,7 +126,7 @@ export class Types {
     return top
   }
 
-  /** As in C++: the innermost scope first. */
+  /** Returns the type that a name means in a scope. As in C++, the innermost scope comes first. */
   resolve(name: string, scope: string): ValueType {
     if (Object.hasOwn(scalars, name)) return { kind: name as Scalar, name: name as Scalar }
     const found = lookUp(this.#named, name, scope)
@@ -219,7 +221,7 @@ function isEntry([key, value, more]: readonly Field[]): boolean {
 
 function enumType({ name: local, values }: Enum, scope: string, { syntax }: ProtoFile): EnumType {
   const name = within(scope, local)
-  // protoc demands that the first value of proto3 is 0. Confluent does not.
+  // The first value is not checked: protoc demands that it is 0 in proto3, but Confluent does not.
   if (values.length === 0) throw invalid(`the enum ${name} needs a value`)
   if (values.some(({ number }) => (number | 0) !== number))
     throw invalid(`a value of ${name} exceeds 32 bits`)

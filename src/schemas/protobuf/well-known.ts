@@ -22,7 +22,7 @@ const all = (kind: string, names: string): string[] => names.split(' ').map((nam
 const meta = (owner: string, name: string): string =>
   `extend google.protobuf.${owner}Options { Meta ${name}_meta = 1088; }`
 
-/** Without ".proto". The package is the folder. */
+/** Returns the declarations of a well-known file. `path` is without ".proto", and its folder is the package. */
 function declarationsOf(path: string): string[] | undefined {
   const declarations: Record<string, string[]> = {
     'confluent/meta': [
@@ -124,7 +124,7 @@ function read(path: string): ProtoFile | undefined {
   if (json === null) return undefined
   const syntax = path === descriptorPath ? 'proto2' : 'proto3'
   const scope = readShipped(json as protobuf.INamespace, syntax)
-  // The JSON of a file also has what it imports.
+  // The JSON of a file also has the types that it imports, which are removed here.
   const imported = needed.flatMap((other) => wellKnownFile(`${folder}/${other}.proto`) ?? [])
   const names = new Set(imported.flatMap((file) => [...file.messages, ...file.enums]).map((one) => one.name))
   const messages = scope.messages.filter((one) => !names.has(one.name))
