@@ -10,7 +10,7 @@ export const storedBytesMax: number = 24 * 1024 * 1024
 
 export interface Usage {
   readonly schemaCount: number
-  /** The names and values of all entries but the head. */
+  /** The size of the names and values of all entries but the head. */
   readonly bytes: number
 }
 
