@@ -2,21 +2,24 @@ import type { SchemaReference, SchemaSource } from '../values/index.ts'
 
 export interface RegistryRequest {
   readonly method: string
-  /** With the query, and encoded as in a URL. */
+  /** The path with its query, encoded as in a URL. */
   readonly path: string
   readonly body?: string | undefined
 }
 
 export interface RegistryReply {
   readonly status: number
-  /** In pieces, which may be read at any later time. */
+  /** The body in pieces, which may be read at any later time. */
   readonly body: Iterable<string>
 }
 
 export interface Outcome {
-  /** Holds only if the changes take effect. */
+  /** The reply, which may be sent only if the changes take effect. */
   readonly reply: RegistryReply
-  /** All or none. An undefined value deletes the entry; `expected` is the version that it must have. */
+  /**
+   * The changes of the catalog, to apply all or none. An undefined value deletes the entry; `expected` is the version that it
+   * must have.
+   */
   readonly changes: readonly {
     readonly name: string
     readonly value: Uint8Array | undefined
@@ -33,61 +36,64 @@ export interface Entry {
 /** The reads of the catalog. */
 export interface Entries {
   get(name: string): Entry | undefined
-  /** Sorted by name. */
+  /** Returns the entries with a prefix, sorted by name. */
   entries(prefix: string): readonly Entry[]
 }
 
 export type Operation = 'describe' | 'write' | 'delete' | 'alter-configs'
 
 export interface Caller {
-  /** Undefined: it has not logged in. */
+  /** The name of the user, or undefined if the caller has not logged in. */
   readonly user: string | undefined
-  /** Without a topic, the operation is on the cluster. */
+  /** Whether the caller may do an operation on a topic. Without a topic, the operation is on the cluster. */
   allows(operation: Operation, topic: string | undefined): boolean
 }
 
 export interface Surroundings {
   readonly catalog: Entries
   readonly caller: Caller
-  /** It may throw to interrupt the rules, and run them again when it has the answers. So each run sees one state. */
+  /**
+   * Returns the parser's response to each request. If it lacks one, it may throw to interrupt the rules, and run them again when
+   * it has it. So each run of the rules sees one state.
+   */
   askAll(inquiries: readonly Inquiry[]): Answer[]
 }
 
 export interface Inquiry {
-  /** Within one request, equal keys stand for equal questions. */
+  /** Within one registry request, equal keys stand for equal parser requests. */
   readonly key: string
-  /** It may be called later. */
+  /** Builds the parser request. It may be called after `askAll` has thrown. */
   question(): Question
 }
 
 export interface Identification {
-  /** They count in the GUIDs. */
+  /** The references, which go into the GUIDs. */
   readonly references: readonly SchemaReference[]
   readonly normalizes: boolean
-  /** Set in the mode IMPORT. */
+  /** Set only in the mode IMPORT. */
   readonly importing?: { readonly hasGuid: boolean } | undefined
 }
 
 export type Question =
-  /** For the canonical `text` and its `guid`, the `literalGuid`, a `problemAsNew`, and in an import for `keepsText`. */
+  /** Asks for the canonical `text` and its `guid`, the `literalGuid`, a `problemAsNew`, and in an import for `keepsText`. */
   | ({ readonly kind: 'identify'; readonly source: SchemaSource } & Identification)
-  /** For the `text` in another format. */
+  /** Asks for the `text` in another format. */
   | { readonly kind: 'format'; readonly source: SchemaSource; readonly format: string }
-  /** For the `index` of the first of the others that has the same identity, or -1. */
+  /** Asks for the `index` of the first schema in `among` that has the same identity as `source`, or -1. */
   | { readonly kind: 'find'; readonly source: SchemaSource; readonly among: readonly SchemaSource[] }
-  /** For the `reasons` why the reader cannot read what the writer writes. */
+  /** Asks for the `reasons` why the reader cannot read what the writer writes. */
   | { readonly kind: 'compare'; readonly reader: SchemaSource; readonly writer: SchemaSource }
 
 export interface Answer {
   /** Why the schema cannot be read. Then there is no `text` and no `guid`. */
   readonly problem?: string | undefined
-  /** Why it may be imported or stay, but not be registered. */
+  /** Why the schema may be imported or stay, but not be registered as a new one. */
   readonly problemAsNew?: string | undefined
   readonly text?: string
   readonly guid?: string
-  /** Of the text as it is written. */
+  /** The GUID of the text as it is written. */
   readonly literalGuid?: string
-  /** An import stores the text as it is written, even with a `problem`. */
+  /** True if an import stores the text as it is written, even with a `problem`. */
   readonly keepsText?: boolean
   readonly index?: number
   readonly reasons?: readonly string[]

@@ -27,9 +27,9 @@ export function register(call: Call, subject: string): object {
     ({ id, version }) => id === (given.id ?? id) && version === (given.version ?? version),
   )
   const isImport = settingsFor(store, subject).mode === 'IMPORT'
-  // An import with a GUID or a deletion asks for more than that the schema is there.
+  // An import with a GUID or a deletion has work to do even if the subject has the schema already.
   const isExact = isImport && given.id !== undefined && (given.guid !== undefined || isSet(call, 'deleted'))
-  // Serializers register at each start. That must work in every mode.
+  // A known schema is returned before the mode is checked: serializers register at each start, which must work in every mode.
   const known = isExact ? undefined : findSame(call, schema, candidates)
   if (known !== undefined) return describeVersion(call, subject, known)
 
@@ -66,7 +66,7 @@ function registerNew(call: Call, subject: string, schema: Identified, version: n
   const added = { version, id: schema.ids[0] ?? store.lastId + 1 }
   const isStored = store.has(added.id)
   if (!isStored) store.setSchema(added.id, canonical)
-  // It replaces the deleted versions with its schema, unless something refers to them.
+  // The new version replaces the deleted versions with the same schema, unless something refers to them.
   const isReplaced = (each: Version): boolean =>
     each.isDeleted === true && each.id === added.id && store.referrers(subject, each.version).length === 0
   addVersion(store, subject, added, isReplaced)
@@ -83,7 +83,10 @@ export function lookUp(call: Call, subject: string): object {
   return describeVersion(call, subject, found)
 }
 
-/** Without a version, it checks like `register`. A subject without versions accepts every schema. */
+/**
+ * Checks a schema against the version `wanted`, or without one as `register` would. A subject without versions accepts every
+ * schema.
+ */
 export function checkCompatibility(call: Call, subject: string, wanted?: number): object {
   const { store } = call
   requirePermission(call.caller, 'describe', subject)
@@ -118,7 +121,10 @@ function requireLiveReferences(store: Store, { references }: Schema): void {
   if (deleted !== undefined) throw missing(deleted)
 }
 
-/** The reasons for the latest of the versions that does not fit. */
+/**
+ * Returns the reasons why the schema is incompatible with the latest of the `earlier` versions that it does not fit. Empty if it
+ * fits.
+ */
 function incompatibilities(
   call: Call,
   subject: string,
@@ -144,7 +150,8 @@ function incompatibilities(
     return level.startsWith('FULL') ? [backward, forward] : [level.startsWith('FORWARD') ? forward : backward]
   }
   const versions = earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()
-  // The rules run again after each round, so the rounds double. One for each version would take quadratic time.
+  // Each `askAll` makes the rules run again, so each checks twice as many versions. One for each version would take quadratic
+  // time.
   for (let start = 0; start < versions.length; start = 2 * start + 1) {
     const checks = versions.slice(start, 2 * start + 1).flatMap(checksOf)
     const answers = call.askAll(checks)

@@ -1,4 +1,4 @@
-// Which stored schemas are the one that a request brings.
+// Finds the stored schemas that are the same as the one in a request.
 import { present, utf8Encode } from '../../base/util/index.ts'
 import type { SchemaReference } from '../values/index.ts'
 import type { Answer, Identification } from './contract.ts'
@@ -10,15 +10,18 @@ import { settingsFor } from './settings.ts'
 import type { Schema, Version } from './store.ts'
 import { findVersion } from './subjects.ts'
 
-/** Of one question. The rules run again after each, so one for each version would take quadratic time. */
+/**
+ * The limits for one `find` request to the parser. The rules run again after each, so one for each version would take quadratic
+ * time.
+ */
 const batchSchemasMax = 500
 const batchBytesMax = 256 * 1024
 
 /** The schema of a request. */
 export interface Identified extends Pick<Answer, 'problem' | 'problemAsNew' | 'keepsText'> {
-  /** As it is written. */
+  /** The schema as it is written. */
   readonly literal: Schema
-  /** As a registration stores it. Undefined if it has a `problem`. */
+  /** The schema as a registration stores it. Undefined if it has a `problem`. */
   readonly canonical: Schema | undefined
   /** The ids of the schemas that differ from it at most in layout. */
   readonly ids: readonly number[]
@@ -61,15 +64,15 @@ export function identify(call: Call, subject: string, given: GivenSchema): Ident
   return { ...verdicts, literal, canonical, ids: [...candidates].filter((id) => isSame(store.schema(id))) }
 }
 
-/** Refuses a schema that cannot be read. */
+/** Returns the canonical schema, and refuses one that cannot be read. */
 export function canonicalOf({ canonical, problem }: Identified): Schema {
   if (canonical !== undefined) return canonical
   throw new Refusal(errorCodes.invalidSchema, present(problem, 'a schema has a canonical text or a problem'))
 }
 
 /**
- * The latest of the versions that a registration would repeat. Libraries for Avro print attributes in their own order, and Java's
- * serializer sends a schema in which the references are inlined.
+ * Returns the latest of the versions that a registration of the schema would repeat. For Avro that goes by identity, not only by
+ * text: libraries print attributes in their own order, and Java's serializer sends a schema in which the references are inlined.
  */
 export function findSame(call: Call, schema: Identified, versions: readonly Version[]): Version | undefined {
   const { canonical, ids } = schema
@@ -78,12 +81,15 @@ export function findSame(call: Call, schema: Identified, versions: readonly Vers
   const size = utf8Encode(canonical.text()).length
   return findByIdentity(call, canonical, versions, (stored) => {
     if (!areEqual(stored.references, canonical.references)) return canonical.references.length === 0
-    // Another order leaves the size of a canonical text as it is, so most versions need no parsing.
+    // Another order of attributes does not change the size of a canonical text, so most versions need no parsing.
     return stored.size === size || !isCanonical(stored)
   })
 }
 
-/** Serializers for Protobuf send a compiled descriptor, whose text is spelled unlike the file that was registered. */
+/**
+ * Returns the latest version of Protobuf that is the same schema in another spelling. Serializers send a compiled descriptor,
+ * whose text is spelled unlike the file that was registered.
+ */
 export function findRespelled(call: Call, schema: Schema, versions: readonly Version[]): Version | undefined {
   if (schema.type !== 'PROTOBUF') return undefined
   const references = byName(schema.references)
@@ -128,7 +134,10 @@ function findByIdentity(
   return search()
 }
 
-/** Otherwise an import may have kept its text as it was written. A text that cannot be read counts as canonical. */
+/**
+ * Whether the stored text is canonical. If not, an import may have kept it as it was written. A text that cannot be read counts
+ * as canonical.
+ */
 function isCanonical({ otherGuids }: Schema): boolean {
   return otherGuids === undefined
 }

@@ -6,14 +6,14 @@ import { type Call, isSet } from './request.ts'
 import { guidsOf, type Schema, type Store, type Version } from './store.ts'
 import { addVersion } from './subjects.ts'
 
-/** What the other registry calls the schema. */
+/** The id, version and GUID that the schema has in the other registry. */
 export interface Origin {
   readonly id: number
   readonly version: number
   readonly guid: string | undefined
 }
 
-/** Repeating it changes nothing. With `deleted=true` the version is a soft-deleted one, whatever refers to it. */
+/** Imports one version, idempotently. With `deleted=true` the version is stored as soft-deleted, whatever refers to it. */
 export function importVersion(
   call: Call,
   subject: string,
@@ -21,7 +21,7 @@ export function importVersion(
   { id, version, guid }: Origin,
 ): { readonly added: Version; readonly stored: Schema } {
   const { store, caller } = call
-  // All subjects share the ids.
+  // An import needs a permission on the cluster, because all subjects share the ids.
   requirePermission(caller, 'alter-configs', undefined)
   const isDeleted = isSet(call, 'deleted')
   if (isDeleted) requirePermission(caller, 'delete', subject)

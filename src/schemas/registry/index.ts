@@ -7,7 +7,8 @@
  *   An import keeps the text and the GUID of the other registry, also of a schema that the parsers here cannot read.
  * - A *subject* is a name for a list of *versions*, and each version is a schema. Many subjects can share a schema.
  * - A *soft delete* hides a version, and its id still resolves. A *permanent delete* must follow a soft one.
- * - A *question* is work on the text of a schema. The rules never parse one, because that can take long.
+ * - A *parser request* asks for work on the text of a schema. The rules never parse a text themselves, because that can take
+ *   long.
  *
  * Invariants
  * 1. Every change also changes the entry `head`, by compare-and-swap. So a change takes effect only on the state for which it was

@@ -1,7 +1,7 @@
 import type { Caller, Operation } from './contract.ts'
 import { errorCodes, Refusal } from './refusal.ts'
 
-/** Without a subject, the operation is on the whole registry. */
+/** Whether the caller may do an operation on a subject. Without a subject, the operation is on the whole registry. */
 export function may(caller: Caller, operation: Operation, subject: string | undefined): boolean {
   return caller.allows(operation, subject && topicOf(subject))
 }
@@ -18,7 +18,10 @@ export function denial({ user }: Caller, permission: string): Refusal {
     : new Refusal(errorCodes.denied, `User '${user}' lacks ${permission}`)
 }
 
-/** Serializers name the subjects of a topic like this. Any other subject counts as a topic of its own name. */
+/**
+ * Returns the topic of a subject. Serializers name subjects TOPIC-key and TOPIC-value. Any other counts as a topic of its own
+ * name.
+ */
 function topicOf(subject: string): string {
   return subject.replace(/(?<=.)-(?:key|value)$/, '')
 }

@@ -1,6 +1,6 @@
 import type { RegistryReply } from './contract.ts'
 
-/** Confluent's. The first three digits are the HTTP status. */
+/** Confluent's error codes. The first three digits are the HTTP status. */
 export const errorCodes = {
   malformed: 400,
   unauthenticated: 401,
@@ -33,7 +33,7 @@ export const errorCodes = {
 
 type ErrorCode = (typeof errorCodes)[keyof typeof errorCodes]
 
-/** Ends a request, and nothing changes. */
+/** The error that ends a request with an error reply, and without any change. */
 export class Refusal extends Error {
   readonly code: ErrorCode
 

@@ -20,7 +20,7 @@ export interface GivenSchema {
   readonly references: readonly SchemaReference[]
   readonly id: number | undefined
   readonly version: number | undefined
-  /** It counts only in an import. */
+  /** The GUID to keep, which is used only in an import. */
   readonly guid: string | undefined
 }
 
@@ -32,7 +32,10 @@ export const latest = -1
 /** Ids and versions are Java's `int`. */
 export const numberMax = 2_147_483_647
 const subjectBytesMax = 800
-/** A body is a few fields and strings. JSON.parse would take long for megabytes of anything else. */
+/**
+ * The limit for `tokensIn` a body. A real one is a few fields and strings, and JSON.parse would take long for megabytes of
+ * tokens.
+ */
 const tokensMax = 5_000
 const shownMax = 100
 const unsupportedFields = [
@@ -43,7 +46,7 @@ const unsupportedFields = [
   'propagateSchemaTags',
 ]
 
-/** The rules may run many times for one request. */
+/** Caches the parsed bodies, because the rules may run many times for one request. */
 const parsed = new WeakMap<RegistryRequest, Fields>()
 
 export function splitPath(path: string): { segments: string[]; query: Map<string, string> } {
@@ -130,7 +133,7 @@ function parseBody(body: string): Fields {
   throw new Refusal(errorCodes.malformed, 'The body must be a JSON object')
 }
 
-/** Other fields are ignored, so that a reply can be sent back as a request. */
+/** Returns the schema in the request's body. Unknown fields are ignored, so that a reply can be sent back as a request. */
 export function readSchema(call: Call): GivenSchema {
   const fields = readFields(call)
   const foreign = unsupportedFields.find((name) => !isEmpty(fields[name]))
@@ -149,13 +152,13 @@ export function readSchema(call: Call): GivenSchema {
   return { type, text, references: references.map(readReference), id, version, guid: readGuid(fields.guid) }
 }
 
-/** Undefined for anything else. */
+/** Returns a GUID in lower case, or undefined if the value is no GUID. */
 export function readGuid(given: unknown): string | undefined {
   const isGuid = typeof given === 'string' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(given)
   return isGuid ? given.toLowerCase() : undefined
 }
 
-/** Clients write "none" as a number below the least one. */
+/** Reads an optional number. Clients write "none" as a number below `least`, which gives undefined too. */
 function optionalNumber(fields: Fields, name: string, least: number): number | undefined {
   const value = numberOf(fields[name] ?? -1)
   if (isWhole(value, -1)) return value < least ? undefined : value
@@ -174,7 +177,7 @@ export function invalidSchema(cause: string): Refusal {
   return new Refusal(errorCodes.invalidSchema, `Invalid schema: ${cause}`)
 }
 
-/** Clients send null, false or empty collections for the features that they do not use. */
+/** Whether a value says nothing. Clients send null, false or empty collections for the features that they do not use. */
 export function isEmpty(value: unknown): boolean {
   const values = [value]
   for (const each of values) {
@@ -184,7 +187,7 @@ export function isEmpty(value: unknown): boolean {
   return true
 }
 
-/** A client's value in a message. */
+/** Returns a client's value as a short text for an error message. */
 export function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing'
   return text.length > shownMax ? `${text.slice(0, shownMax)}...` : text
@@ -202,7 +205,7 @@ function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** The commas and opening brackets outside of strings. Each bracket counts ten times, which limits the depth. */
+/** Counts the commas and opening brackets outside of strings. Each bracket counts ten times, which limits the depth. */
 function tokensIn(json: string): number {
   let count = 0
   let isInString = false

@@ -25,7 +25,7 @@ import {
 type Handler = (call: Call, first: string, second: string) => Iterable<string>
 
 const pieceLength = 64 * 1024
-/** Parts of Confluent's API, by a segment of their paths, and by a parameter of the query. */
+/** The parts of Confluent's API that Quorate does not support, by their paths and by parameters of the query. */
 const foreignPaths = /^(contexts|associations|exporters|dek-registry)\b|^subjects\/.*\/(metadata|tags)$/
 const foreignParameters = ['findTags', 'ruleType', 'resourceType', 'associationType', 'lifecycle']
 
@@ -57,7 +57,10 @@ const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   'mode/*': { GET: onScope(getMode), PUT: onScope(setMode), DELETE: onScope(deleteMode) },
 }
 
-/** Throws only what `askAll` throws, unless that is a `Refusal`. */
+/**
+ * Returns the reply to a request, and its changes. A `Refusal` becomes an error reply. Anything else that `askAll` throws is
+ * passed on.
+ */
 export function respond(request: RegistryRequest, { catalog, caller, askAll }: Surroundings): Outcome {
   try {
     const { segments, query } = splitPath(request.path)
@@ -104,7 +107,9 @@ function onVersion(handle: (call: Call, subject: string, version: number) => unk
   return (call, subject, version) => json(handle(call, readSubject(subject), readVersion(version)))
 }
 
-/** A subject, or the whole registry, which is also the default context. */
+/**
+ * Returns a handler that gets a subject, or undefined for the whole registry. The default context stands for the registry too.
+ */
 function onScope(handle: (call: Call, subject: string | undefined) => unknown): Handler {
   return (call, subject) =>
     json(handle(call, ['', ':.:'].includes(subject) ? undefined : readSubject(subject)))

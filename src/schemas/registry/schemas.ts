@@ -6,14 +6,14 @@ import { errorCodes, Refusal } from './refusal.ts'
 import { type Call, invalidSchema, isSet, pageOf, readGuid, shown, withoutContext } from './request.ts'
 import type { Schema, Store, Version } from './store.ts'
 
-/** The usual length of a list of schemas, as in Confluent's registry. */
+/** The default limit for a list of schemas, as in Confluent's registry. */
 const listedMax = 1_000
 
 /** A schema with all that it imports. */
 export interface Resolved {
-  /** Differs if the schema or one of its imports does. */
+  /** A key that differs if the schema or one of its imports does. */
   readonly key: string
-  /** Of all the texts. */
+  /** The size of all the texts together, in bytes. */
   readonly size: number
   source(): SchemaSource
 }
@@ -36,7 +36,7 @@ export function resolve(store: Store, schema: Schema): Resolved {
   }
   visit(schema)
   const importedSize = imported.reduce((sum, { size }) => sum + size, 0)
-  // The parser has the exact limit. This one bounds the question.
+  // The parser has the exact limit. This one only bounds the size of the request to it.
   if (importedSize > 2 * textBytesMax) throw invalidSchema(`it imports more than ${textBytesMax} bytes`)
   const source = (): SchemaSource => ({
     type: schema.type,
@@ -102,7 +102,7 @@ export function listSubjectsOfSchema(call: Call, idText: string): object {
   return pageOf(call, [...new Set(usesOf(call, idText).map(({ subject }) => subject))])
 }
 
-/** The items are made one by one, because together they can be large. */
+/** Returns a function for each item of the list, so that they are made one by one: together they can be large. */
 export function listSchemas(call: Call): (() => object)[] {
   const { store } = call
   const [withDeleted, isLatestOnly] = [isSet(call, 'deleted'), isSet(call, 'latestOnly')]
@@ -116,7 +116,7 @@ export function listSchemas(call: Call): (() => object)[] {
   })
 }
 
-/** Those with the prefix of the query that the caller may see. */
+/** Returns the subjects that have the prefix of the query, and that the caller may see. */
 export function visibleSubjects({ store, caller, query }: Call): string[] {
   const prefix = withoutContext(query.get('subjectPrefix') ?? '')
   return store.subjects(prefix).filter((subject) => may(caller, 'describe', subject))

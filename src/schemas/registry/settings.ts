@@ -14,7 +14,7 @@ const levels = [
   'FULL_TRANSITIVE',
 ]
 const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT']
-/** Settings that cannot change here. A client may still name their values. */
+/** Settings that cannot change here. A client may still send them with these values. */
 const fixed: Readonly<Record<string, unknown>> = { compatibilityPolicy: 'STRICT' }
 
 /** The settings that apply to a subject. */
@@ -110,7 +110,7 @@ export function deleteMode(call: Call, subject: string | undefined): object {
   return { mode }
 }
 
-/** In the form of a reply. Undefined if nothing is set. */
+/** Returns the settings in the form of a reply, or undefined if nothing is set. */
 function configOf({ normalize, validateNewSchemas, compatibility }: Settings): object | undefined {
   const config = { normalize, validateNewSchemas, compatibilityLevel: compatibility }
   return Object.values(config).some((value) => value !== undefined) ? config : undefined
@@ -126,7 +126,7 @@ function shownSettings(call: Call, subject: string | undefined): Settings {
   return (isSet(call, 'defaultToGlobal') ? settingsFor : ownSettings)(call.store, subject)
 }
 
-/** The registry always has some. */
+/** Returns the settings of a subject without the inherited ones. For the registry, it returns them with their defaults. */
 function ownSettings(store: Store, subject: string | undefined): Settings {
   return subject === undefined ? settingsFor(store, subject) : store.settings(subject)
 }

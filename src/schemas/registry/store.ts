@@ -11,7 +11,7 @@ const changesMax = 1_000
 const subjectPrefix = 'schemas/subject/'
 const lineFeed = 0x0a
 
-/** Of a subject, or of the registry. What is undefined is inherited. */
+/** The settings of a subject, or of the registry. What is undefined is inherited. */
 export interface Settings {
   readonly compatibility?: string | undefined
   readonly normalize?: boolean | undefined
@@ -26,7 +26,7 @@ export interface Version {
 }
 
 interface Subject extends Settings {
-  /** In ascending order. */
+  /** The versions, in ascending order. */
   readonly versions: readonly Version[]
 }
 
@@ -35,20 +35,20 @@ interface Head extends Settings, Usage {
 }
 
 export interface Schema {
-  /** Only once it is stored. */
+  /** The id, which only a stored schema has. */
   readonly id?: number
   readonly type: SchemaType
   readonly references: readonly SchemaReference[]
   readonly guid: string
-  /** After an import: the hashes of its canonical text and of its other spellings, unless they all equal `guid`. */
+  /** Set only by an import: the hashes of the canonical text and of other spellings, unless they all equal `guid`. */
   readonly otherGuids?: readonly string[]
-  /** The bytes of the text. Before it is stored, that is an estimate. */
+  /** The size of the text in bytes. Before the schema is stored, that is an estimate. */
   readonly size: number
-  /** Decodes it. */
+  /** Returns the text, which is decoded on demand. */
   text(): string
 }
 
-/** Entries never change, and the rules may run many times for one request. */
+/** Caches the decoded entries. Entries never change, and the rules may run many times for one request. */
 const decoded = new WeakMap<Entry, unknown>()
 
 /** The registry in the entries of the catalog. It collects changes, which its reads do not show. */
@@ -66,17 +66,17 @@ export class Store {
     return this.#head.lastId
   }
 
-  /** Without a subject, those of the registry. */
+  /** Returns the own settings of a subject, or without a subject those of the registry. */
   settings(subject: string | undefined): Settings {
     return subject === undefined ? this.#head : this.#subject(subject)
   }
 
-  /** Also the deleted ones. */
+  /** Returns the versions of a subject, including the soft-deleted ones. */
   versions(subject: string): readonly Version[] {
     return this.#subject(subject).versions
   }
 
-  /** Sorted. Some may have only settings. */
+  /** Returns the subjects with a prefix, sorted. Some may have only settings, and no versions. */
   subjects(prefix: string): string[] {
     return this.#catalog.entries(subjectPrefix + prefix).map(({ name }) => name.slice(subjectPrefix.length))
   }
@@ -93,9 +93,9 @@ export class Store {
     return { ...firstLineOf<Omit<Schema, 'size' | 'text'>>(entry), id, size: value.length - start, text }
   }
 
-  /** An import can give one schema several ids. */
+  /** Returns the ids of the schemas with a GUID. There can be several, because an import can give one schema several ids. */
   idsWith(guid: string): number[] {
-    // A node of a release that knows no `otherGuids` leaves their entries behind when it deletes a schema.
+    // The index is checked: a node of a release that knows no `otherGuids` leaves their entries behind when it deletes a schema.
     return this.#idsAfter(guidPrefix(guid)).filter(
       (id) => this.has(id) && guidsOf(this.schema(id)).includes(guid),
     )
@@ -115,7 +115,7 @@ export class Store {
     return this.#idsAfter(referrerPrefix({ subject, version }))
   }
 
-  /** It may replace another spelling of the same schema. */
+  /** Stores a schema under an id. It may replace another spelling of the same schema. */
   setSchema(id: number, schema: Schema): void {
     const { type, references, guid, otherGuids, text } = schema
     const value = concatBytes([
@@ -130,7 +130,10 @@ export class Store {
     this.#head = { ...this.#head, lastId: Math.max(lastId, id), schemaCount: schemaCount + 1 }
   }
 
-  /** A schema goes with its last version, and the settings of a subject with the subject's. */
+  /**
+   * Sets the versions of a subject. A schema is removed when no version in any subject has it, and a subject's settings are
+   * removed with its last version.
+   */
   setVersions(subject: string, versions: readonly Version[]): void {
     const before = new Set(this.versions(subject).map(({ id }) => id))
     for (const id of new Set(versions.map((version) => version.id)))
@@ -147,7 +150,7 @@ export class Store {
     else this.#setSubject(subject, { ...this.#subject(subject), ...changes })
   }
 
-  /** The changes, if they are within the limits. */
+  /** Returns the collected changes. Throws a `Refusal` if they exceed a limit. */
   finish(): Outcome['changes'] {
     const catalog = this.#catalog
     const before = headOf(catalog)
@@ -165,7 +168,7 @@ export class Store {
         )
       bytes += sizeOf(name, value) - sizeOf(name, catalog.get(name)?.value)
     }
-    // A soft delete adds a few bytes, and must work in a full registry.
+    // The limit applies only to new entries, because a soft delete adds a few bytes and must work in a full registry.
     if (bytes > storedBytesMax && [...this.#changes].some(([name, value]) => value && !catalog.get(name))) {
       const text = `The registry is limited to ${storedBytesMax} bytes: delete unused subjects permanently`
       throw new Refusal(errorCodes.notPermitted, text)
@@ -231,7 +234,7 @@ function usePrefix(id: number): string {
   return `schemas/use/${id}/`
 }
 
-/** No subject has a tab. */
+/** The prefix ends with a tab, which no subject contains. */
 function referrerPrefix({ subject, version }: Omit<SchemaReference, 'name'>): string {
   return `schemas/referrer/${version}/${subject}\t`
 }

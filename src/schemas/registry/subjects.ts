@@ -6,19 +6,19 @@ import { describeVersion, visibleSubjects } from './schemas.ts'
 import { requireWritable } from './settings.ts'
 import type { Store, Version } from './store.ts'
 
-/** They are in one entry. */
+/** The most versions of a subject, which are all in one entry of the catalog. */
 const versionsMax = 10_000
 
 export function liveVersions(store: Store, subject: string): Version[] {
   return store.versions(subject).filter(({ isDeleted }) => !isDeleted)
 }
 
-/** The latest version is never a deleted one. */
+/** Returns the version with this number. For `latest`, it returns the last one that is not deleted. */
 export function findVersion(versions: readonly Version[], wanted: number): Version | undefined {
   return versions.findLast(({ version, isDeleted }) => (wanted === latest ? !isDeleted : version === wanted))
 }
 
-/** At least one. */
+/** Returns the versions of a subject, and refuses the request if there is none. */
 export function versionsOf(store: Store, subject: string, withDeleted: boolean): readonly Version[] {
   const versions = withDeleted ? store.versions(subject) : liveVersions(store, subject)
   if (versions.length > 0) return versions
@@ -76,7 +76,7 @@ export function getVersion(call: Call, subject: string, wanted: number): { reado
   return describeVersion(call, subject, requireVersion(versions, wanted))
 }
 
-/** Whoever may read a schema may read what it imports, at any depth. */
+/** Whether the caller may read a version. Whoever may read a schema may read what it imports, at any depth. */
 function isReadable({ store, caller }: Call, subject: string, version: number): boolean {
   if (may(caller, 'describe', subject)) return true
   const ids = new Set(store.referrers(subject, version))
@@ -125,7 +125,7 @@ export function deleteVersion(call: Call, subject: string, wanted: number): numb
   return doomed.version
 }
 
-/** A deleted schema prevents only the permanent delete of what it refers to. */
+/** Deletes versions, unless a schema refers to one. A schema that is itself soft-deleted prevents only a permanent delete. */
 function remove(store: Store, subject: string, doomed: readonly Version[], isPermanent: boolean): void {
   requireWritable(store, subject)
   const numbers = new Set(doomed.map(({ version }) => version))
