@@ -14,7 +14,10 @@ export function idHeaderOf({ headers }: SchemaRecord, part: 'key' | 'value'): Ui
   return headers.length === 0 ? undefined : headers.findLast(({ key }) => key === headerNames[part])?.value
 }
 
-/** The headers for a record with another key or value, whose schema an old header would misname. */
+/**
+ * Returns the headers without the schema id of `part`. A record with a new key or value needs that, or the header would misname
+ * its schema.
+ */
 export function withoutIdHeader(headers: Headers, part: 'key' | 'value'): Headers {
   return headers.length === 0 ? headers : headers.filter(({ key }) => key !== headerNames[part])
 }

@@ -11,12 +11,12 @@ import { schemaLimits } from './contract.ts'
 import { invalid, isPlainObject, show, tagOf } from './walk.ts'
 import { normalizedNumber, WrittenNumber } from './written-number.ts'
 
-/** An integer that a number cannot hold becomes a bigint. Error: `invalid-argument`. */
+/** Parses JSON. An integer that a number cannot hold becomes a bigint. Error: `invalid-argument`. */
 export function parseJson(text: string): unknown {
   return parse(text, parseExactJson)
 }
 
-/** Each number becomes a `WrittenNumber`, so no digit is lost. Error: `invalid-argument`. */
+/** Parses JSON. Each number becomes a `WrittenNumber`, so no digit is lost. Error: `invalid-argument`. */
 export function parseJsonAsWritten(text: string): unknown {
   // This refuses invalid and too deep JSON first, so that the error below is about a number alone.
   parse(text, JSON.parse)
@@ -47,7 +47,7 @@ function withoutMark(text: string): string {
   return text.charCodeAt(0) === 0xfeff ? text.slice(1) : text
 }
 
-/** Valid JSON without its layout. Numbers stay as they are written. */
+/** Removes the white space from valid JSON. Numbers stay as they are written. */
 export function compactJson(text: string): string {
   return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\s+/g, (part) =>
     part.startsWith('"') ? JSON.stringify(JSON.parse(part)) : '',
@@ -55,9 +55,9 @@ export function compactJson(text: string): string {
 }
 
 export interface PrintOptions {
-  /** Equal values get the same text: names are sorted, and a written number has one spelling. */
+  /** If true, equal values get the same text: names are sorted, and a written number has one spelling. */
   readonly isSorted?: boolean
-  /** Error `invalid-argument` beyond it. */
+  /** The longest text. A longer one is the error `invalid-argument`. */
   readonly lengthMax?: number
 }
 
@@ -103,7 +103,7 @@ export function base64Of(bytes: Uint8Array): string {
   return btoa(latin1FromBytes(bytes))
 }
 
-/** Undefined if the text is not base64. */
+/** Decodes base64, and returns undefined if the text is not base64. */
 export function bytesFromBase64(text: string): Uint8Array | undefined {
   try {
     return bytesFromLatin1(atob(text))

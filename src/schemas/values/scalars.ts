@@ -16,10 +16,10 @@ const scratch = new DataView(new ArrayBuffer(8))
 const scratchBytes = new Uint8Array(scratch.buffer)
 /** Up to this length, a loop converts ASCII faster than a native call. */
 const shortTextMax = 64
-/** The most that `toPrecision` takes. */
+/** The largest argument that `toPrecision` takes. */
 const precisionMax = 100
 
-/** A number where that is exact. */
+/** Returns the value as a number if that is exact, and otherwise as it is. */
 export function narrow(value: bigint): Integer {
   const number = Number(value)
   return Number.isSafeInteger(number) ? number : value
@@ -39,7 +39,7 @@ export function integerOf(walk: Walk, given: unknown, bits: 32 | 64, isSigned: b
 
 export function floatOf(walk: Walk, value: unknown, bits: 32 | 64, isJson: boolean): number {
   if (value instanceof WrittenNumber) return writtenFloatOf(walk, value, bits)
-  // JSON does not say whether 100000000000000000000 is an integer.
+  // In JSON, a float may come as a bigint, because JSON does not say whether 100000000000000000000 is an integer.
   const isSpelled =
     typeof value === 'bigint' || (typeof value === 'string' && /^(NaN|-?Infinity)$/.test(value))
   const number = isJson && isSpelled ? Number(value) : value
@@ -49,7 +49,10 @@ export function floatOf(walk: Walk, value: unknown, bits: 32 | 64, isJson: boole
   return number
 }
 
-/** Refuses a number whose float differs from it within the written digits. So 0.1 passes, and 16777217 needs 64 bits. */
+/**
+ * Returns the nearest float, and refuses the number if that differs from it within the written digits. So 0.1 passes, and
+ * 16777217 needs 64 bits.
+ */
 function writtenFloatOf(walk: Walk, written: WrittenNumber, bits: 32 | 64): number {
   const number = bits === 32 ? Math.fround(Number(written.text)) : Number(written.text)
   if (!Number.isFinite(number)) walk.expected(`a float of ${bits} bits`, written)
@@ -81,7 +84,7 @@ export function utf8Of(walk: Walk, value: unknown): Uint8Array {
   return utf8Encode(value)
 }
 
-/** A negative value takes ten bytes. */
+/** Writes a varint. A negative value takes ten bytes, as its two's complement of 64 bits. */
 export function writeVarint(out: ByteWriter, value: Integer): void {
   if (typeof value === 'number' && value >= 0) {
     out.varint(value)
@@ -121,7 +124,7 @@ export class ScalarReader extends ByteReader {
     return Number(count)
   }
 
-  /** Unsigned, of up to 64 bits. */
+  /** Reads an unsigned varint of up to 64 bits. */
   longVarint(): Integer {
     let low = 0
     for (let scale = 1; scale < 2 ** 49; scale *= 0x80) {
@@ -151,7 +154,7 @@ export class ScalarReader extends ByteReader {
     return bits === 32 ? scratch.getFloat32(0, true) : scratch.getFloat64(0, true)
   }
 
-  /** A view. */
+  /** Reads bytes, as a view of the record and not a copy. */
   bytes(count: Integer): Uint8Array {
     return this.raw(this.need(count))
   }

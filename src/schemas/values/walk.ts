@@ -3,14 +3,14 @@ import { type Schema, schemaLimits } from './contract.ts'
 import { WrittenNumber } from './written-number.ts'
 
 const shownLengthMax = 80
-/** Far less than the stack holds. */
+/** The limit for `descend`, which is far less than the stack holds. */
 const levelsMax = 400
 
 export function invalid(problem: string): QuorateError {
   return new QuorateError('invalid-argument', problem)
 }
 
-/** The result of `parse`, whose error gets the name of the reference. */
+/** Returns the result of `parse`, and adds the name of the reference to its error. */
 export function inImport<Result>(name: string, parse: () => Result): Result {
   try {
     return parse()
@@ -59,7 +59,7 @@ export class Walk {
     if (this.steps > this.#stepsMax) this.fail(`it takes more than ${this.#stepsMax} steps`)
   }
 
-  /** Such as "items[2].price: the problem". */
+  /** Returns the problem with the current path, such as "items[2].price: the problem". */
   at(problem: string): string {
     const steps = this.#path.map((step) =>
       typeof step === 'number' ? `[${step}]` : step === '[]' ? step : `.${cut(step)}`,
@@ -77,7 +77,7 @@ export class Walk {
   }
 }
 
-/** The reasons that `compare` reports. A comparison that passes a limit is undecided, which is a reason too. */
+/** Returns the reasons that `compare` reports. A comparison that exceeds a limit is undecided, which is a reason too. */
 export function reasonsOf(compare: (walk: Walk, report: (problem: string) => void) => void): string[] {
   const walk = new Walk(schemaLimits.compareStepsMax)
   const reasons = new Set<string>()
@@ -92,7 +92,7 @@ export function reasonsOf(compare: (walk: Walk, report: (problem: string) => voi
   return [...reasons]
 }
 
-/** A short text for a message. */
+/** Describes a value briefly, for an error message. */
 export function show(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(cut(value))
   if (typeof value === 'function') return 'a function'
@@ -101,22 +101,25 @@ export function show(value: unknown): string {
   return isPlainObject(value) ? 'an object' : `a ${tagOf(value)}`
 }
 
-/** Also an instance of a class, but no Map, Date or other object whose content is not in its properties. */
+/** Whether the value is an object with its content in its properties. An instance of a class counts, but no Map or Date. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && Object.prototype.toString.call(value) === '[object Object]'
 }
 
-/** Unlike `instanceof`, it works for the values of another realm, such as Jest's. */
+/** Returns the built-in class of a value. Unlike `instanceof`, it works for the values of another realm, such as Jest's. */
 export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1)
 }
 
-/** Never a member of Object.prototype. */
+/** Returns an own property, and never a member of Object.prototype. */
 export function own(object: Readonly<Record<string, unknown>>, name: string): unknown {
   return Object.hasOwn(object, name) ? object[name] : undefined
 }
 
-/** An own property, or a getter of the object's class. Other members of a class are methods, or the defaults of protobufjs. */
+/**
+ * Returns an own property, or the result of a getter of the object's class. Other members of a class are ignored: they are
+ * methods, or the defaults of protobufjs.
+ */
 export function fieldOf(object: Readonly<Record<string, unknown>>, name: string): unknown {
   if (Object.hasOwn(object, name)) return object[name]
   if (!(name in object) || name === '__proto__') return undefined

@@ -18,7 +18,7 @@ export class WrittenNumber {
     this.text = text
   }
 
-  /** Undefined if the text is no number in decimal notation, or is longer than the bounds. */
+  /** Returns the number, or undefined if the text is no number in decimal notation or is longer than `notation` allows. */
   static of(text: string): WrittenNumber | undefined {
     return notation.test(text) ? new WrittenNumber(text) : undefined
   }
@@ -31,7 +31,7 @@ export class WrittenNumber {
     return this.text
   }
 }
-// The code of each schema language is a file of its own in the build.
+// The class must be shared, because the code of each schema language is a file of its own in the build.
 shareClass(WrittenNumber, 'WrittenNumber')
 
 export type Numeric = number | bigint | WrittenNumber
@@ -40,7 +40,9 @@ export function isNumeric(value: unknown): value is Numeric {
   return typeof value === 'number' || typeof value === 'bigint' || value instanceof WrittenNumber
 }
 
-/** Undefined if the text is no number in decimal notation, or is longer than the bounds. */
+/**
+ * Returns the digits of a number, or undefined if the text is no number in decimal notation or is longer than `notation` allows.
+ */
 export function readDigits(text: string): Digits | undefined {
   const [, sign, whole, fraction = '', power = '0'] = notation.exec(text) ?? []
   if (whole === undefined) return undefined
@@ -51,12 +53,12 @@ export function readDigits(text: string): Digits | undefined {
   return { coefficient: BigInt(sign + all.slice(0, end)), exponent: Number(power) + whole.length - end }
 }
 
-/** The coefficient for an exponent that is at most the number's own. */
+/** Returns the coefficient that the number has with the exponent `target`, which must be at most its own. */
 export function scaledTo({ coefficient, exponent }: Digits, target: number): bigint {
   return coefficient * 10n ** BigInt(exponent - target)
 }
 
-/** Undefined if the number has a fraction. */
+/** Returns the number as a bigint, or undefined if it has a fraction. */
 export function wholeValueOf({ text }: WrittenNumber): bigint | undefined {
   const digits = present(readDigits(text), 'a written number is in decimal notation')
   return digits.exponent < 0 ? undefined : scaledTo(digits, 0)
@@ -73,7 +75,7 @@ export function compareNumbers(a: Numeric, b: Numeric): number {
   return compareNumbers(scaledTo(left, least), scaledTo(right, least))
 }
 
-/** The same text for all spellings of a value: that of the bigint or the number that holds it, if one does. */
+/** Returns the same text for all spellings of a value: that of the bigint or the number that holds it, if one does. */
 export function normalizedNumber(written: WrittenNumber): string {
   const nearest = Number(written.text)
   if (/^-?\d{16,}$/.test(written.text)) return written.text
