@@ -13,7 +13,7 @@ export function int32At(bytes: Uint8Array, at: number): number {
   )
 }
 
-/** A number beyond 2^53 loses precision. */
+/** Reads an int64. Beyond 2^53 it loses precision. */
 export function int64At(bytes: Uint8Array, at: number): number {
   return int32At(bytes, at) * 0x1_0000_0000 + (int32At(bytes, at + 4) >>> 0)
 }

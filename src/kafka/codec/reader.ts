@@ -16,7 +16,7 @@ const elementsMax = 200_000
 /** Array elements that are read or written without a pause: about a millisecond. */
 export const elementsPerSlice = 2_048
 
-/** All strings of a message together. */
+/** The limit for all strings of a message together. */
 const textBytesMax = 16 * 1024 * 1024
 /** V8 hashes a string of this length by its length alone, so many of them would make a `Map` quadratic. */
 const longTextBytes = 16_384
@@ -56,7 +56,7 @@ export class KafkaReader {
   #sliceElementsLeft = Number.POSITIVE_INFINITY
   /** Earlier slices have read up to here, and counted it against the limits. */
   #sliceStart = -1
-  /** By the position of the first element. */
+  /** The arrays that a slice has interrupted, by the position of their first element. */
   #interrupted: Map<number, Progress> | undefined
   /** Number of the tagged field that `openTag` found. */
   tag = 0
@@ -119,7 +119,7 @@ export class KafkaReader {
     return int32At(this.#bytes, this.#take(4, field))
   }
 
-  /** A number beyond 2^53 loses precision. */
+  /** Reads an int64. Beyond 2^53 it loses precision. */
   int64(field: string): number {
     return int64At(this.#bytes, this.#take(8, field))
   }
@@ -136,7 +136,7 @@ export class KafkaReader {
   string(field: string): string {
     const size = this.#stringSize(field)
     if (size < 0) throw this.#unexpectedNull(field)
-    // These are names, and many of them become keys of a `Map` that outlives the request.
+    // Long strings are refused: strings are names, and many of them become keys of a `Map` that outlives the request.
     if (size >= longTextBytes)
       throw this.#malformed(field, `a name of ${size} bytes, at most ${longTextBytes - 1} are allowed`)
     return this.#text(size, field)

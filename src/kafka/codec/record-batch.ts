@@ -36,7 +36,7 @@ export const batchHeaderBytes: number = at.records
 /** The only format of batches that is served. */
 export const batchFormat = 2
 
-/** The bits of the attributes above the compression codec. */
+/** Masks for the attributes of a batch. The lowest three bits are the compression codec. */
 const attribute = { codec: 7, logAppendTime: 8, transactional: 16, control: 32 } as const
 
 /** The values of the compression codec in the attributes. */
@@ -151,7 +151,10 @@ export function isChecksumRight(bytes: Uint8Array): boolean {
   return crc32c(bytes, 0, at.attributes) === int32At(bytes, at.checksum) >>> 0
 }
 
-/** A copy of the batch, in `stamped`, with its place in the log. The checksum does not cover these fields. */
+/**
+ * Copies the batch into `stamped`, sets its base offset and leader epoch there, and returns the copy. The checksum does not cover
+ * these fields.
+ */
 export function stampBatch(
   bytes: Uint8Array,
   baseOffset: number,
@@ -207,7 +210,7 @@ export function setLogAppendTime(bytes: Uint8Array, timestamp: number): void {
   setMaxTimestamp(bytes, timestamp)
 }
 
-/** Changes the bytes and their checksum. */
+/** Sets the largest timestamp of the batch in place, and updates its checksum. */
 export function setMaxTimestamp(bytes: Uint8Array, timestamp: number): void {
   putInt64(bytes, at.maxTimestamp, timestamp)
   putInt32(bytes, at.checksum, crc32c(bytes, 0, at.attributes))
@@ -286,7 +289,7 @@ export class RecordDecoder {
     return true
   }
 
-  /** Passes over a slice of the records before `offset`, and decodes none of them. False: more may follow, so call it again. */
+  /** Skips at most one slice of the records before `offset`, without decoding them. Returns false if it must be called again. */
   skipBefore(offset: number): boolean {
     const reader = this.#reader
     for (let count = 0; this.#left > 0; count++, this.#left--) {
@@ -305,7 +308,7 @@ export class RecordDecoder {
   }
 }
 
-/** All that a `RecordDecoder` returns, without a pause. Only for batches whose size this program has chosen. */
+/** Returns all records of a batch, without a pause. Use it only for batches whose size this program has chosen. */
 export function readRecords(batch: Uint8Array, decompressed?: Uint8Array): KafkaRecord[] {
   const batchDecoder = new RecordDecoder(batch, decompressed)
   const records: KafkaRecord[] = []
@@ -360,7 +363,7 @@ function signedVarint(reader: ByteReader): number {
   return value % 2 === 0 ? value / 2 : -(value + 1) / 2
 }
 
-/** Unlike the other numbers of a record, it can have 64 bits. Beyond 2^53 it loses precision. */
+/** Reads a timestamp delta, which can have 64 bits, unlike the other numbers of a record. Beyond 2^53 it loses precision. */
 function timestampDelta(reader: ByteReader): number {
   const first = reader.u8()
   let value = (first & 0x7f) >> 1
@@ -419,7 +422,7 @@ export function writeBatch(records: readonly NewRecord[], options: BatchOptions)
   return bytes
 }
 
-/** Completes a batch at offset 0 whose records follow room for the header. */
+/** Writes the header of a batch at offset 0 into `bytes`, which has room for it, followed by the records. */
 export function writeBatchHeader(
   bytes: Uint8Array,
   options: BatchOptions & Pick<BatchHeader, 'codec' | 'maxTimestamp' | 'recordCount'>,

@@ -58,7 +58,7 @@ export class RecordCursor {
     return true
   }
 
-  /** The number of headers of the present record. With `skipHeader` for each, the whole record is checked. */
+  /** Returns the number of headers of the present record. Call `skipHeader` for each of them to check the whole record. */
   openHeaders(): number {
     const count = this.#varint()
     if (count < 0 || this.keyBytes < -1 || this.valueBytes < -1) throw malformed('a length is negative')
@@ -66,7 +66,7 @@ export class RecordCursor {
     return count
   }
 
-  /** Returns the size of its name. */
+  /** Skips the next header, and returns the size of its name. */
   skipHeader(isLast: boolean): number {
     const keyBytes = this.#varint()
     if (keyBytes < 0) throw malformed('a header has no key')

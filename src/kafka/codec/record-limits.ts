@@ -3,9 +3,9 @@
  * 2 kB of zstd expand to 60 MB. So the limit on the bytes of a batch bounds neither memory nor time.
  */
 
-/** Headers of one record: as many as the array elements of a request. */
+/** The most headers of one record: as many as the array elements of a request. */
 export const headersMax = 200_000
-/** The names of the headers of one record together. Unlike keys and values, they become strings on the heap. */
+/** The limit for the names of all headers of one record. Unlike keys and values, they become strings on the heap. */
 export const headerNameBytesMax: number = 16 * 1024 * 1024
 
 /** A slice of a batch ends with the record that reaches one of these. It takes a few milliseconds to decode. */

@@ -7,7 +7,7 @@ export interface RecordParts {
   readonly headers?: readonly { readonly key: string; readonly value: Uint8Array | undefined }[] | undefined
 }
 
-/** The size of a record, and the fields before its key. */
+/** The largest size of what precedes the key of a record: size, attributes, timestamp delta and offset delta. */
 const frontBytesMax = 5 + 1 + 10 + 5
 /** Up to this length, a loop copies a string faster than the native encoder. */
 const textByLoopMax = 40
@@ -24,17 +24,17 @@ export class RecordsWriter {
     this.#end = headerBytes
   }
 
-  /** With the header. */
+  /** The size so far, including the room for the header. */
   get size(): number {
     return this.#end
   }
 
-  /** A view. Its header is zero. */
+  /** Returns a view of the batch, whose header is still all zeros. */
   finish(): Uint8Array {
     return this.#bytes.subarray(0, this.#end)
   }
 
-  /** `deltaMs` is relative to the timestamp of the batch. */
+  /** Adds a record. `deltaMs` is its timestamp relative to that of the batch. */
   add(record: RecordParts, deltaMs: number): void {
     const { value } = record
     // Most strings are ASCII. Their size is known, so they can be encoded in place.
@@ -42,7 +42,7 @@ export class RecordsWriter {
     this.#add(record, utf8Encode(String(value)), deltaMs)
   }
 
-  /** False: the value is a string that is not ASCII, and nothing was added. */
+  /** Tries to add a record. Returns false, and adds nothing, if the value is a string that is not ASCII. */
   #add({ key, headers }: RecordParts, value: RecordParts['value'], deltaMs: number): boolean {
     const fields = headers?.flatMap((header) => [utf8Encode(header.key), header.value])
     let size = 1 + numberSize(deltaMs) + numberSize(this.count) + fieldSize(key) + fieldSize(value)

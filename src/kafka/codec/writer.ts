@@ -168,7 +168,7 @@ export class KafkaWriter {
     }
   }
 
-  /** Undefined is written as null. */
+  /** Writes an array; undefined is written as null. */
   array<Element>(elements: readonly Element[] | undefined, write: WriteElement<Element>, version = 0): void {
     this.#count(elements?.length ?? -1)
     if (elements !== undefined) this.#elements(elements, 0, write, version)
@@ -184,7 +184,7 @@ export class KafkaWriter {
       // A tagged field has its size in front, so it cannot be interrupted.
       if (this.#sliceElementsLeft-- <= 0 && this.#openTagCount === 0) {
         const { isFlexible } = this
-        // The count is written, so the array must not change any more.
+        // The count is written, so later slices use a copy of the array, which cannot change.
         const all = first === 0 ? [...elements] : elements
         this.#finishPart()
         this.#parts.push(() => {
@@ -235,7 +235,7 @@ export class KafkaWriter {
 
   // ---- parts ------------------------------------------------------------------------------------------------
 
-  /** Writes the string if it is ASCII. */
+  /** Writes the string if it is ASCII, and returns whether it did. */
   #ascii(value: string): boolean {
     const size = value.length
     const before = this.#position - this.#start
@@ -299,7 +299,7 @@ export class KafkaWriter {
   }
 }
 
-/** A request is not sent in a version that lacks a field with a value that matters. */
+/** Throws `invalid-argument`: `version` lacks a field whose value matters, so the request cannot be sent in it. */
 export function refuse(field: string, version: number): never {
   throw new QuorateError('invalid-argument', `${field} does not exist in version ${version}`)
 }

@@ -8,7 +8,7 @@ export interface BorrowedRecords extends Expanded {
   release(): void
 }
 
-/** Undefined: the records have more than `bytesMax` bytes. */
+/** Decompresses records. Resolves to undefined if they have more than `bytesMax` bytes. */
 export type Expand = (codec: number, bytes: Uint8Array, bytesMax: number) => Promise<Expanded | undefined>
 
 /** At most `countMax` batches of up to `bytesMax` expanded bytes are in memory at a time. */
@@ -18,9 +18,9 @@ export interface SizeClass {
 }
 
 /**
- * Bounds the memory of expanded batches. The size of a batch is known only afterwards, so it tries the size classes from the
- * smallest on. Each has its own line, so large batches do not delay small ones. A borrower must not ask for a second batch while
- * it has one: both might need the same place.
+ * Bounds the memory of expanded batches. The size of a batch is known only after it is expanded, so the size classes are tried
+ * from the smallest on. Each class has its own queue, so large batches do not delay small ones. A borrower must not ask for a
+ * second batch while it has one: both might need the same place.
  */
 export class ExpansionQueue {
   readonly #expand: Expand

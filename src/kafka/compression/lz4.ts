@@ -75,7 +75,7 @@ function putLength(writer: ByteWriter, length: number): void {
   writer.u8(rest)
 }
 
-/** Measures first, so a frame that is too large costs only the time to read it. */
+/** Decompresses a frame. It measures the output first, so a frame that is too large costs only the time to read it. */
 export function* decompressLz4(bytes: Uint8Array, bytesMax: number): Expansion {
   const frame = readFrame(bytes)
   const size = yield* expandBlocks(bytes, frame, bytesMax, undefined)

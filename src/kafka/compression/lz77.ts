@@ -9,7 +9,10 @@ export interface Expanded {
   readonly isPortable: boolean
 }
 
-/** Yields where other work may run. Returns undefined if the output would exceed its limit. Error: `frame-malformed`. */
+/**
+ * A decompression that yields where other work may run. It returns undefined if the output would exceed its limit. Error:
+ * `frame-malformed`.
+ */
 export type Expansion = Generator<void, Expanded | undefined, void>
 
 /**

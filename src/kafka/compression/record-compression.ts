@@ -9,26 +9,34 @@ import { compressSnappy, decompressSnappy } from './snappy.ts'
 const expandedBytesMax = 128 * 1024 * 1024
 /** LZ4 and Snappy compress on the event loop, and this much takes a few milliseconds. */
 const directBytesMax = 1024 * 1024
-/** For all readers of a process together. Each of them is allowed a page of 1 MiB anyway. */
+/**
+ * The size classes that all readers of a process share. The smallest has no limit: each reader may hold a page of 1 MiB anyway.
+ */
 const readerSizeClasses: readonly SizeClass[] = [
   { bytesMax: 1024 * 1024, countMax: Number.POSITIVE_INFINITY },
   { bytesMax: 16 * 1024 * 1024, countMax: 2 },
   { bytesMax: expandedBytesMax, countMax: 1 },
 ]
 
-/** `codec` is a value of `compressionCodec`. Errors: `frame-malformed`; `unimplemented` for an unknown codec. */
+/**
+ * Compresses and decompresses records. `codec` is a value of `compressionCodec`. Errors: `frame-malformed`; `unimplemented` for
+ * an unknown codec.
+ */
 export interface RecordCompression {
   readonly expandedBytesMax: number
-  /** Undefined: the records have more than `bytesMax` bytes. */
+  /** Decompresses records. Resolves to undefined if they have more than `bytesMax` bytes. */
   expand(codec: number, bytes: Uint8Array, bytesMax: number): Promise<Expanded | undefined>
-  /** Records above `bytesMax`, by default `expandedBytesMax`, are `frame-malformed`. */
+  /** Like `expand`, but records above `bytesMax`, by default `expandedBytesMax`, are `frame-malformed`. */
   decompress(codec: number, bytes: Uint8Array, bytesMax?: number): Promise<Uint8Array>
   /**
    * Like `decompress`, for the readers inside a node, of which there can be hundreds. They wait for each other, so none may keep
    * its records while it waits for a client. Records above `expandedBytesMax` are `request-too-large`.
    */
   borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords>
-  /** Records that are too large for LZ4 or Snappy get gzip, which every consumer knows. */
+  /**
+   * Returns the compressed records and the codec that was used. Records that are too large for LZ4 or Snappy get gzip, which
+   * every consumer knows.
+   */
   compress(
     codec: number,
     records: Uint8Array,
@@ -86,7 +94,7 @@ export function createRecordCompression(platform: Platform): RecordCompression {
   }
 }
 
-/** Knows no codec. */
+/** A `RecordCompression` that refuses every codec. */
 export const noCompression: RecordCompression = {
   expandedBytesMax: 0,
   expand: refuse,

@@ -25,9 +25,9 @@ const javaHeaderBytes = 16
 const shortLiteralMax = 60
 const copyBytesMax = 64
 const tail = { copyStart: copyBytesMin, literals: 0 } as const
-/** An element of 3 bytes copies at most 64. */
+/** The output is at most this many times the input, because an element of 3 bytes copies at most 64. */
 const ratioMax = 22
-/** A block costs about as much as this many bytes, however small it is. */
+/** A block takes about as much time as this many bytes, however small it is. */
 const blockCostBytes = 500
 
 /** A block on its way from the input to the output. */

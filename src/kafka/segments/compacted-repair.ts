@@ -36,7 +36,7 @@ export async function replaceCompacted(
       const stored = files.closedSegment(partition, segment)
       if (copy === undefined || stored === undefined) continue
       await files.rewrite(partition, segment, stored, async (writer) => {
-        // Nothing else is compacted from here on.
+        // The check is inside the rewrite, because no other segment is compacted while that runs.
         if (!fits(copy.compaction, damaged)) throw unusable('it does not fit')
         return await copyTo(writer, copy)
       })
@@ -48,7 +48,10 @@ export async function replaceCompacted(
   return false
 }
 
-/** If a tombstone is missing in a file, all earlier segments must be clean up to there, or a deleted value would return. */
+/**
+ * Whether a compacted file is consistent with the other segments here. If tombstones may be missing in a file, all earlier
+ * segments must be clean up to there, or a deleted value would return.
+ */
 function fits(compaction: Compaction, { files, partition, segment, segments }: DamagedCompaction): boolean {
   return segments.every((other) => {
     const { cleanEnd = 0, tombstonesEnd = 0 } = files.closedSegment(partition, other)?.compaction ?? {}

@@ -5,7 +5,7 @@ const version = 1
 /** Position of the bytes that the checksum covers. */
 const coveredFrom = 16
 
-/** Size of the end of a compacted segment, after its batches. */
+/** The size of an encoded `Compaction`, which follows the batches in the file. */
 export const compactionBytes = 88
 
 /**
@@ -15,8 +15,8 @@ export const compactionBytes = 88
  *   magic[8] version:u16 0:u16 checksum:u32 contentChecksum:u32 0:u32 bytes:f64 baseOffset:f64 endOffset:f64 cleanEnd:f64
  *   tombstonesEnd:f64 tombstones:f64 cleanedMs:f64 maxTimestamp:f64
  *
- * `checksum` covers all that follows it. Plus 1, it is the number in the name of the file. So different files of a segment have
- * different names.
+ * `checksum` covers all that follows it. The number in the name of the file is `checksum` + 1. So different files of a segment
+ * have different names.
  */
 export interface Compaction {
   /** CRC-32C of the batches. */
@@ -26,7 +26,7 @@ export interface Compaction {
   /** Offsets of the segment, as in the state of the partition group. */
   readonly baseOffset: number
   readonly endOffset: number
-  /** No record of the segment has the key of a newer one before this offset. */
+  /** The segment is clean up to this offset: none of its records is superseded by a record before this offset. */
   readonly cleanEnd: number
   /** Tombstones before this offset may be missing. It is at most `endOffset`. */
   readonly tombstonesEnd: number
@@ -40,13 +40,13 @@ export interface Compaction {
 
 /** A segment that gets no more batches. */
 export interface StoredSegment {
-  /** Number of its file. 0: the segment as it was appended. */
+  /** The number in the name of its file. 0 for the file as it was appended. */
   readonly file: number
-  /** How often the files had been restored. */
+  /** How often the files had been restored when this value was made. A later restore makes it stale. */
   readonly restores: number
   /** Size of its batches. */
   readonly bytes: number
-  /** Undefined: it has everything that was appended. */
+  /** The result of its last compaction. Undefined: the segment has everything that was appended. */
   readonly compaction: Compaction | undefined
 }
 
@@ -61,7 +61,7 @@ export function encodeCompaction(compaction: Compaction): Uint8Array {
   return bytes
 }
 
-/** Undefined if the bytes are torn, damaged, or of a later version. */
+/** Returns undefined if the bytes are torn, damaged, or of a later version. */
 export function decodeCompaction(bytes: Uint8Array): Compaction | undefined {
   if (bytes.length !== compactionBytes || !equalBytes(bytes.subarray(0, magic.length), magic))
     return undefined

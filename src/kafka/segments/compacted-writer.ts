@@ -4,7 +4,7 @@ import { type Compaction, encodeCompaction, fileNumberOf } from './compacted-seg
 import { storedBatchOf } from './segment-batches.ts'
 import { SegmentIndex } from './segment-index.ts'
 
-/** Each write is durable. So the disk is never busy for long, and the log hardly waits for it. */
+/** The file is written in durable pieces of this size. So the disk is never busy for long, and the log hardly waits for it. */
 const writeBytes = 1024 * 1024
 
 /** Writes the file of a compacted segment. */
@@ -33,7 +33,7 @@ export class CompactedWriter {
     if (this.bytes - this.#writtenBytes >= writeBytes) await this.#write()
   }
 
-  /** Completes the file. Returns its number. */
+  /** Completes the file, and returns its number and its `Compaction`. */
   async finish(
     facts: Omit<Compaction, 'bytes' | 'contentChecksum' | 'maxTimestamp'>,
   ): Promise<CompactedFile> {

@@ -1,11 +1,11 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
-/** Other callbacks of the event loop run after this time. */
+/** Compaction works for this long before it lets other callbacks of the event loop run. */
 const sliceMs = 2
 /** After each slice, compaction rests for this many times its length. So it takes at most a quarter of a CPU. */
 const restFactor = 3
-/** A slice seems long if the process was descheduled. */
+/** The rest has a limit, because a slice seems long if the process was descheduled. */
 const restMsMax = 50
 /** The read rate of compaction. It writes at most as much. */
 const bytesPerSecondMax = 32 * 1024 * 1024
@@ -15,7 +15,7 @@ export class CompactionPace {
   readonly #time: Time
   readonly #isStopped: () => boolean
   #sliceStartMs = 0
-  /** The time at which the rate allows all reads so far. */
+  /** The earliest time at which the bytes read so far are within the rate limit. */
   #allowedMs = 0
 
   constructor(time: Time, isStopped: () => boolean) {
@@ -23,7 +23,10 @@ export class CompactionPace {
     this.#isStopped = isStopped
   }
 
-  /** Call it after each short piece of work, with the bytes that it has read. Error: `stopped`. */
+  /**
+   * Sleeps as long as the limits require. Call it after each short piece of work, with the bytes that were read. Error:
+   * `stopped`.
+   */
   async step(bytes = 0): Promise<void> {
     const nowMs = this.#time.monotonicMs()
     this.#allowedMs = Math.max(this.#allowedMs, nowMs) + (bytes / bytesPerSecondMax) * 1_000

@@ -15,7 +15,7 @@ export interface CompactionSettings {
 
 export interface PlannedSegment extends StoredSegment {
   readonly segment: Segment
-  /** Tombstones before this offset have served their time. */
+  /** Tombstones before this offset are older than `delete.retention.ms`, and may be removed. */
   readonly tombstonesEnd: number
 }
 
@@ -30,8 +30,9 @@ export interface CompactionPlan {
 }
 
 /**
- * Says what can be compacted, and whether it is worth it. The last segment can still grow. Neither it is touched, nor any with
- * records of open transactions, nor young ones. `stored` returns undefined for segments that are not completely in their files.
+ * Returns which segments can be compacted, and whether it is worth it. The list ends before the first segment that can still
+ * grow, has records of open transactions, or is younger than `lagMsMin`. `stored` returns undefined for a segment that is not
+ * completely in its file.
  */
 export function planCompaction(
   state: PartitionState,
@@ -67,7 +68,7 @@ export function planCompaction(
   }
   const dirtyRatio = bytes === 0 ? 0 : dirtyBytes / bytes
   const firstDirty = segments.findIndex(({ segment }) => segment.endOffset > cleanEnd)
-  // The first record of a segment came after the last one of the segment before.
+  // The first record of a segment has waited at most since the last append to the segment before it.
   const waitsSinceMs = segments[firstDirty - 1]?.segment.appendedMs ?? Number.NEGATIVE_INFINITY
   const isLate = firstDirty >= 0 && clockMs - waitsSinceMs > settings.lagMsMax
   const isDue = dirtyRatio > settings.dirtyRatioMin || isLate || segments.some(hasOldTombstones)
@@ -78,7 +79,9 @@ export function hasOldTombstones({ compaction, segment, tombstonesEnd }: Planned
   return tombstonesEnd === segment.endOffset && compaction !== undefined && compaction.tombstones > 0
 }
 
-/** Like retention, this does not trust the clocks of clients: a timestamp in the future makes no record young. */
+/**
+ * Whether a segment is too young for compaction. As with retention, a client's timestamp in the future does not make it young.
+ */
 function isYoung(
   { appendedMs, maxTimestamp }: Segment,
   lagMsMin: number,

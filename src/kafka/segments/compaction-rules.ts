@@ -15,12 +15,12 @@ import { type BatchHeader, RecordCursor, readMarker } from '../codec/index.ts'
 import type { AbortedTransaction } from '../state/index.ts'
 import type { NewestOffsets } from './newest-offsets.ts'
 
-/** It takes about a millisecond. */
+/** The functions yield after this many records, which take about a millisecond. */
 const recordsPerSlice = 1_000
 
 export interface CompactionRules {
   readonly newest: NewestOffsets
-  /** Tombstones before this offset go. */
+  /** Tombstones before this offset are removed. */
   readonly tombstonesEnd: number
 }
 
@@ -28,11 +28,14 @@ export interface CompactionRules {
 export interface SelectedRecords {
   readonly recordCount: number
   readonly tombstones: number
-  /** Undefined: all of them stay. */
+  /** The encoded records that stay. Undefined if all of them do. */
   readonly bytes: Uint8Array | undefined
 }
 
-/** Whether the whole batch stays or goes, or whether that depends on each record. `aborted`: all that overlap with the batch. */
+/**
+ * Returns whether the whole batch stays or goes, or whether that depends on each record. `aborted` has all aborted transactions
+ * that overlap with the batch.
+ */
 export function fateOfBatch(
   batch: Uint8Array,
   header: BatchHeader,
@@ -50,8 +53,8 @@ export function fateOfBatch(
 }
 
 /**
- * Adds the keys of a batch. Returns false if not all had a place; then the batch is not covered. Yields after some records, so
- * that others can work. Error: `frame-malformed`.
+ * Adds the keys of a batch to `newest`. Returns false if the table is full; the batch must then not be compacted. Yields after
+ * some records, so that other work can run. Error: `frame-malformed`.
  */
 export function* addKeys(
   newest: NewestOffsets,
@@ -82,7 +85,7 @@ export function* selectRecords(
     keptBytes += to - from
     return kept
   }
-  /** The records from here on stay, up to the present one. */
+  /** The position at which the present run of records that stay begins. */
   let first = 0
   let count = 0
   let recordCount = 0

@@ -1,7 +1,7 @@
 import { type Entropy, randomU32 } from '../../base/io/index.ts'
 import { assert } from '../../base/util/index.ts'
 
-/** The highest load factor of the table. More would make the search for a free one slow. */
+/** The highest load factor of the table. More would make the search for a free slot slow. */
 const loadMax = 0.75
 const hashWords = 4
 
@@ -17,7 +17,7 @@ export class NewestOffsets {
   count = 0
   readonly #mask: number
   readonly #hashes: Int32Array
-  /** Offset + 1. 0: the slot is free. */
+  /** The offset of each slot, plus 1. 0 marks a free slot. */
   readonly #offsets: Float64Array
   readonly #seed: Int32Array
   /** Hash of the key that was searched last. */
@@ -32,7 +32,9 @@ export class NewestOffsets {
     this.#seed = Int32Array.from({ length: hashWords }, () => randomU32(entropy) | 0)
   }
 
-  /** Offsets of later calls are larger. Returns false if a new key has no place. */
+  /**
+   * Sets the newest offset of a key; offsets must grow from call to call. Returns false if the key is new and the table is full.
+   */
   put(bytes: Uint8Array, start: number, length: number, offset: number): boolean {
     const slot = this.#find(bytes, start, length)
     if (this.#offsets[slot] === 0) {
@@ -45,7 +47,7 @@ export class NewestOffsets {
     return true
   }
 
-  /** -1: the key is not there. */
+  /** Returns the newest offset of a key, or -1 if the key is unknown. */
   get(bytes: Uint8Array, start: number, length: number): number {
     return (this.#offsets[this.#find(bytes, start, length)] as number) - 1
   }
@@ -70,7 +72,8 @@ export class NewestOffsets {
     let v1 = seed[1] as number
     let v2 = seed[2] as number
     let v3 = seed[3] as number
-    // The words of the key, then one with the rest and the length, then four rounds at the end.
+    // The loop hashes the whole words of the key, then a word with the remaining bytes and the length, then does four final
+    // rounds.
     const last = start + (length & ~3)
     for (let at = start, left = 0; left < 3; at += 4) {
       let word = 0

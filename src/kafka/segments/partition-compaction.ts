@@ -24,7 +24,7 @@ export interface CompactionTools {
   /** The aborted transactions with batches from `offset` to `end`. */
   abortedTransactions(offset: number, end: number): readonly AbortedTransaction[]
   readonly pace: Pick<CompactionPace, 'step'>
-  /** Keys of which the newest offset is known at a time. If a partition has more, it is compacted in several steps. */
+  /** How many keys the table of newest offsets holds. A partition with more keys is compacted in several runs. */
   readonly keysMax: number
 }
 
@@ -52,7 +52,7 @@ export class PartitionCompaction {
   readonly #clockMs: number
   readonly #newest: NewestOffsets
   #problem: string | undefined
-  /** The next batch of the segment that is being read does not begin before it. */
+  /** The smallest offset at which the next batch of the segment that is being read may begin. */
   #nextOffset = 0
 
   constructor(tools: CompactionTools, partition: PartitionName, plan: CompactionPlan, clockMs: number) {
@@ -122,7 +122,7 @@ export class PartitionCompaction {
     return false
   }
 
-  /** Returns the size of the new file. */
+  /** Writes the compacted file of a segment. Returns the size of its batches. */
   async #rewrite(planned: PlannedSegment, cleanEnd: number): Promise<number> {
     const { segment, compaction, tombstonesEnd } = planned
     const { baseOffset, endOffset } = segment
@@ -142,7 +142,7 @@ export class PartitionCompaction {
           tombstones += kept.tombstones
           hasKeys ||= kept.batch !== undefined && !header.isControl && header.recordCount > 0
           if (kept.batch !== undefined) await writer.add(kept.batch)
-          // A reader who is told that there are records up to here can then get there.
+          // The last batch of a segment stays as an empty one, so that a consumer can reach the end offset that it was told.
           else if (header.lastOffset === endOffset - 1) await writer.add(withoutRecords(batch, header))
           await pace.step()
         }
@@ -153,7 +153,7 @@ export class PartitionCompaction {
       return await writer.finish({
         baseOffset,
         endOffset,
-        // No later record can replace one of this segment, so it is never rewritten again.
+        // A clean segment without keys has nothing that a later record could replace, so it counts as clean for ever.
         cleanEnd: hasKeys || cleanEnd < endOffset ? cleanEnd : Number.MAX_SAFE_INTEGER,
         tombstonesEnd: Math.max(tombstonesEnd, compaction?.tombstonesEnd ?? 0),
         tombstones,
@@ -222,7 +222,7 @@ export class PartitionCompaction {
   }
 
   /**
-   * The checksum of a batch does not cover its offset. With a wrong one, an old record would replace a new one.
+   * Checks the offsets of a batch, which its checksum does not cover. With a wrong offset, an old record would replace a new one.
    * Error: `data-damaged`.
    */
   #checkPlace(batch: Uint8Array, { segment, compaction }: PlannedSegment): void {
@@ -245,7 +245,7 @@ export class PartitionCompaction {
   }
 }
 
-/** An empty batch keeps its place. A marker keeps its content, because clients expect one. */
+/** Returns an empty batch with the same offsets. A marker is returned unchanged, because clients expect its record. */
 function withoutRecords(batch: Uint8Array, { isControl }: BatchHeader): Uint8Array {
   if (isControl) return batch
   return withRecords(batch, emptyBytes, { recordCount: 0, codec: compressionCodec.none })

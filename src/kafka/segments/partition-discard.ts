@@ -6,7 +6,7 @@ import { baseOffsetOf, partitionPath } from './partition-paths.ts'
 export interface DiscardOptions {
   readonly disk: Disk
   readonly directory: string
-  /** Asks the leader. Error `not-leader` if the partition has left the group. */
+  /** Asks the leader whether it has deleted the segment. Error `not-leader` if the partition has left the group. */
   isDeleted(partition: PartitionName, baseOffset: number): Promise<boolean>
   /** Frees the space of one file. */
   discard(partition: PartitionName, name: string): Promise<void>
@@ -14,10 +14,10 @@ export interface DiscardOptions {
 }
 
 /**
- * Frees the space of the segments that the leader has deleted, on a member that has no room for the entries before the deletion.
- * Its state then has segments without content, as after a crash between a removal and the next snapshot.
+ * Frees the space of the segments that the leader has deleted, on a member whose disk is too full to apply the log up to that
+ * deletion. Its state then has segments without content, as after a crash between a removal and the next snapshot.
  *
- * It goes by the files and not by the state, which does not know those that were fetched for a snapshot. Returns the freed bytes.
+ * It lists the files on disk, because the state does not know those that were fetched for a snapshot. Returns the freed bytes.
  */
 export async function discardDeleted(options: DiscardOptions): Promise<number> {
   let freedBytes = 0

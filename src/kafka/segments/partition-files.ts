@@ -52,11 +52,14 @@ export interface PartitionFilesOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly directory: string
-  /** Shared with the files of other partition groups. Default: threads of their own. */
+  /** The concurrency limits, shared with the files of other partition groups. Default: limits of their own. */
   readonly threads?: PartitionThreads
-  /** Default: there are none. */
+  /** Finds the copies of a segment on other members, for repairs. Default: there are none. */
   readonly replicas?: FindReplicas
-  /** Whether the state has this segment once all committed entries are applied. Error `no-leader`. Default: it has. */
+  /**
+   * Resolves to whether the state still has this segment once all committed entries are applied. Error `no-leader`. Default:
+   * always true.
+   */
   readonly isKept?: (partition: PartitionName, baseOffset: number) => Promise<boolean>
 }
 
@@ -71,12 +74,15 @@ export class PartitionFiles {
   readonly #stored: StoredSegments
   readonly #writes: PartitionWrites
   readonly #rewrites: SegmentRewrites
-  /** Changes of names follow one another. */
+  /** Serializes everything that creates, renames or removes files. */
   readonly #changes = new Semaphore(1)
   readonly #threads: PartitionThreads
   readonly #reads: PartitionReads
   #committing: Promise<void> | undefined
-  /** These changes are written, and their partitions may have left. A retry must not append to them again. */
+  /**
+   * The changes whose appends are written and whose partitions are being moved to a child. A retry of the commit must not append
+   * to these partitions again.
+   */
   #moving: FileChanges | undefined
   #isRestored = false
   /** Callers of `ready`. */
@@ -119,7 +125,7 @@ export class PartitionFiles {
     this.#writes = new PartitionWrites({ ...parts, rewrites: this.#rewrites, threads: this.#threads })
   }
 
-  /** Segments in which damage was found since the start. */
+  /** The number of segments in which damage was found since the start. */
   get damagedSegments(): number {
     return this.#repairs.damaged
   }
@@ -158,7 +164,10 @@ export class PartitionFiles {
     return this.#stored.endOffset(partition)
   }
 
-  /** Records before this offset are partly compacted. Read them here, although the originals may still be in memory. */
+  /**
+   * Returns the offset before which records may be compacted. Read those from the files, even if the originals are still in
+   * memory.
+   */
   compactedEnd(partition: PartitionName): number {
     return this.#stored.compacted.endOffset(partition)
   }
@@ -261,7 +270,7 @@ export class PartitionFiles {
 
   // ---- compaction ----
 
-  /** Undefined if the segment may still grow, or if the files do not have all of it. */
+  /** Returns the file of a closed segment. Undefined if the segment may still grow, or is not completely written. */
   closedSegment(partition: PartitionName, segment: Segment): StoredSegment | undefined {
     return this.#stored.closedSegment(partition, segment)
   }

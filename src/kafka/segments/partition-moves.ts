@@ -5,10 +5,11 @@ import { forEachWithin } from './partition-parallel.ts'
 import { partitionPath } from './partition-paths.ts'
 
 /**
- * Moves the directories of partitions to that of a child, which lies beside `directory`. Resolves when they are durable there.
+ * Moves the directories of partitions into the directory of a split's child, which lies beside `directory`. Resolves when they
+ * are durable there.
  *
- * A partition that is there already was moved before a crash. The parent has replayed its log since, into files with holes, so
- * these stay behind for the caller to delete.
+ * A partition that is there already was moved before a crash. The parent has since replayed its log into new, incomplete files.
+ * These are not moved, and the caller deletes them.
  */
 export async function movePartitions(
   { disk, directory, writes }: { disk: Disk; directory: string; writes: Semaphore },

@@ -8,10 +8,11 @@ interface OpenFile {
 }
 
 /**
- * Keeps the most recently used files open. A file in use stays open, so the users limit how far `countMax` is exceeded.
+ * Keeps the most recently used files open. A file in use is never closed, so `countMax` can be exceeded by the number of
+ * concurrent users.
  *
- * A compacted file is open only while it is in use. Their number grows with the age of a partition, and each compaction and each
- * backup reads all of them once.
+ * A compacted file is open only while it is in use. The number of such files grows with the age of a partition, and each
+ * compaction and each backup reads all of them once.
  */
 export class PartitionOpenFiles {
   readonly #disk: Disk

@@ -16,6 +16,8 @@ export async function forEachWithin<T>(
 export class PartitionThreads {
   readonly reads: Semaphore = new Semaphore(2)
   readonly writes: Semaphore = new Semaphore(2)
-  /** The part of its open files and cached indexes that each group may keep. It falls when a node has many groups. */
+  /**
+   * The fraction of the limits on open files and cached indexes that each group may use. It falls when a node has many groups.
+   */
   share = 1
 }

@@ -53,12 +53,12 @@ export function unfinishedPath(directory: string, partition: PartitionName): str
   return `${partitionPath(directory, partition)}/compacting`
 }
 
-/** The same for a compacted file that comes from another member. */
+/** The temporary file for a compacted segment that is fetched from another member. A start deletes it. */
 export function fetchedPath(directory: string, partition: PartitionName): string {
   return `${partitionPath(directory, partition)}/fetching`
 }
 
-/** An empty file. It says that the leader deleted this segment after the snapshot for which it was fetched. */
+/** The name of an empty file, which notes that the leader deleted this segment after the snapshot for which it was fetched. */
 export function deletedName(baseOffset: number): string {
   return `${segmentStart(baseOffset)}.deleted`
 }

@@ -19,11 +19,11 @@ export interface PartitionReadsOptions {
   readonly gate: Semaphore
   /** Resolves when the segment can be read again. */
   repair(read: RunningRead, segment: Segment, cause: QuorateError): Promise<void>
-  /** The last read has ended. */
+  /** Called when the last running read has ended. */
   ended(): void
 }
 
-/** For one read. Each repairs a whole segment. */
+/** One read triggers at most this many repairs. Each repairs a whole segment. */
 const repairsMax = 3
 
 /** Runs the reads of partition files. A read begins again when its file was replaced or repaired. */
@@ -39,7 +39,9 @@ export class PartitionReads {
     return this.#running.size === 0
   }
 
-  /** Segments of this partition were removed. Undefined: all files were restored. */
+  /**
+   * Tells the running reads that segments of this partition were removed, or, without a partition, that all files were restored.
+   */
   lostSegments(partition?: PartitionName): void {
     for (const read of this.#running)
       read.hasLostSegments ||= partition === undefined || read.partition === partition
@@ -50,8 +52,8 @@ export class PartitionReads {
   }
 
   /**
-   * Errors: `offset-out-of-range` if the segment was removed; `data-damaged` if no other member has the damaged records; those
-   * of `action`.
+   * Runs `action`, again after each repair or replacement of its file. Errors: `offset-out-of-range` if the segment was removed;
+   * `data-damaged` if no other member has the damaged records; those of `action`.
    */
   async run<T>(partition: PartitionName, action: (read: RunningRead) => Promise<T>): Promise<T> {
     const read: RunningRead = {

@@ -20,7 +20,7 @@ export interface RestoreOptions {
   readonly logger: Logger
   readonly directory: string
   readonly writes: Semaphore
-  /** A segment has lost something that was durable. */
+  /** Called when a segment has lost bytes that were durable. */
   damaged(path: string, cause: string): void
 }
 
@@ -89,7 +89,7 @@ async function restorePartition(
     // More batches may follow in the last segment. So it gets a file even if its content is missing.
     const size = isPresent || isLast ? await setSize(disk, `${path}/${name}`, segment.bytes, !isPresent) : 0
     if (size === segment.bytes) unknown.delete(indexPath(name))
-    // An empty file was created here, before an earlier start ended.
+    // An empty file is no damage: an earlier start may have created it, and crashed before it set the size.
     if (size > 0 && size < segment.bytes)
       damaged(`${path}/${name}`, `it has ${size} of ${segment.bytes} bytes`)
     if (size > 0) cleanEnd = 0
@@ -118,7 +118,7 @@ async function removeDeleted(
       isChanged = true
     }
   }
-  // The notes go later. Without them, an incomplete file would be damage.
+  // The removals must be durable before the notes are removed. Without its note, an incomplete file would count as damage.
   if (isChanged) await disk.syncDirectory(path)
 }
 
@@ -156,7 +156,9 @@ function furthest(
   )[0]
 }
 
-/** Error: `data-damaged`, because a file has this name only when it is complete. */
+/**
+ * Reads the end of a compacted file. An invalid end is `data-damaged`, because a file gets this name only when it is complete.
+ */
 async function readCompaction(disk: Disk, path: string, number: number): Promise<Compaction> {
   const file = await disk.open(path, { create: false })
   try {
@@ -172,7 +174,7 @@ async function readCompaction(disk: Disk, path: string, number: number): Promise
   }
 }
 
-/** Returns the size before. */
+/** Truncates or extends a file to `bytes`. Returns the size that it had before. */
 async function setSize(disk: Disk, path: string, bytes: number, create: boolean): Promise<number> {
   const file = await disk.open(path, { create })
   try {

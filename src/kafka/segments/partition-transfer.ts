@@ -52,20 +52,20 @@ import {
  */
 const requestVersion = 1
 const status = {
-  /** At least one byte from the position on. */
+  /** The response has at least one byte from the requested position on. */
   bytes: 0,
   /** The segment was deleted after the snapshot. The log after the snapshot says so, too. */
   deleted: 1,
   /** The leader has not applied these records yet, or has not written them to its files. */
   later: 2,
-  /** The segment is in another file, or was not compacted at all. */
+  /** The segment is in another file than the requested one. The response has the number and the size of that file. */
   otherFile: 3,
 } as const
 
-/** As much as a part of a snapshot. */
+/** A response has at most this many bytes, like a part of a snapshot. */
 const partBytes = 256 * 1024
 const partsParallelMax = 8
-/** Each change of the leader costs at most one. */
+/** The attempts to fetch one partition. Each change of the leader makes at most one of them fail. */
 const attemptsMax = 10
 
 /** Bytes of a file that another member wants. */
@@ -89,7 +89,10 @@ export interface OtherFile {
   readonly size: number
 }
 
-/** Whether the file of the leader fits, or what the leader has instead. */
+/**
+ * The outcome of a copy: true if it is done, false if the leader's file does not fit those fetched so far, or else what the
+ * leader has instead of the requested file.
+ */
 type Copied = boolean | 'deleted' | OtherFile
 
 /** The state and the files of the leader. */
@@ -102,8 +105,9 @@ export interface PartSource {
 }
 
 /**
- * On the leader. A new leader responds before it is ready: it may need the member that asks to commit its first entry. A segment
- * that it lacks was deleted only if it has applied everything that the snapshot contains.
+ * Answers a request for a part, on the leader. A new leader answers before it is ready, because it may need the requesting member
+ * to commit its first entry. It reports a missing segment as deleted only if it has applied everything that the snapshot
+ * contains.
  */
 export async function servePart(request: Uint8Array, source: PartSource): Promise<Uint8Array> {
   const part = decodePart(request)
@@ -140,15 +144,17 @@ function decodeOtherFile(response: Uint8Array): OtherFile {
 
 /** The part of a segment that a replica has. */
 export interface PresentSegment {
-  /** The size of the segment as it was appended. Infinite if it has a compacted file, because that replaces all of them. */
+  /**
+   * How many bytes of the uncompacted segment the replica has. Infinite if it has a compacted file, which replaces all of them.
+   */
   readonly bytes: number
   /** As in `Compaction`. 0: it has every record. */
   readonly cleanEnd: number
 }
 
 /**
- * Segments that were fetched from the first byte to the last, as they were appended. They are the same on all members, so the
- * next attempt skips them, also if it is for another snapshot. Forget them when the state of this member changes its files.
+ * The uncompacted segments that were fetched from the first byte to the last. They are the same on all members, so the next
+ * attempt skips them, also if it is for another snapshot. Call `clear` when the state of this member changes its files.
  */
 export class FetchedSegments {
   readonly #bytes = new Map<string, number>()
@@ -212,9 +218,9 @@ export interface FetchOptions {
   readonly fetched: FetchedSegments
   /** Error `timeout` if the leader does not respond. */
   askLeader(request: Uint8Array): Promise<Uint8Array>
-  /** On other members than the leader. */
+  /** Finds the copies of a segment on members other than the leader. */
   readonly replicas: FindReplicas
-  /** False when the member needs another snapshot or none, or ends. */
+  /** Returns false once the member needs another snapshot or none, or is stopping. */
   isWanted(): boolean
   /** Resolves after a moment. */
   pause(): Promise<void>
@@ -242,7 +248,10 @@ export async function fetchPartitions(
   })
 }
 
-/** Precedes each new file, because a member that has passed the snapshot may have deleted that segment or partition. */
+/**
+ * Throws if the snapshot is no longer wanted. It is called before each new file, because a member that has passed the snapshot
+ * may have deleted that segment or partition.
+ */
 function requireWanted({ isWanted }: FetchOptions): void {
   if (!isWanted()) throw new QuorateError('leader-changed', 'the snapshot is no longer wanted')
 }
@@ -253,7 +262,7 @@ class PartitionFetch {
   readonly #partition: PartitionName
   /** Earlier segments must be clean up to here. */
   #cleanEndMin = 0
-  /** The leader's substitute for the segment that was requested last. */
+  /** What the leader answered instead of bytes to the last request: the segment is deleted, or is in another file. */
   #instead: 'deleted' | OtherFile | undefined
 
   constructor(options: FetchOptions, partition: PartitionName) {
@@ -275,7 +284,7 @@ class PartitionFetch {
   /** Returns false if the file of the leader does not fit. */
   async #fetch(segment: Segment, presentBytes: number): Promise<boolean> {
     requireWanted(this.#options)
-    // The state of this member may have been wrong, and then its files are, too.
+    // A member that has nothing of the segment discards its compacted files, which may come from a state that was wrong.
     if (presentBytes === 0) await this.#removeCompacted(segment)
     let copied = await this.#copyOriginal(segment, presentBytes)
     while (typeof copied === 'object') {
@@ -317,7 +326,7 @@ class PartitionFetch {
         place = { position: place.position + bytes.length, nextOffset }
       }
       await file.sync()
-      // The beginning may come from a state of this member that turns out to be wrong.
+      // Only a whole copy is remembered: a beginning that was here before may come from a state that turns out to be wrong.
       if (presentBytes === 0) this.#options.fetched.add(this.#partition, segment)
       return true
     } finally {
@@ -341,13 +350,13 @@ class PartitionFetch {
     const good = await readGoodCopy(replicas, place, end)
     if (good !== undefined) return good
     const damaged = await readLeader(place.position, end - place.position)
-    // The next batch is found if only the records are damaged.
+    // If only the records are damaged, the header still tells where the next batch begins.
     const batch = storedBatchAt(damaged, 0, end - place.position)
     const size = typeof batch === 'string' ? damaged.length : batch.size
     return { bytes: damaged.subarray(0, size), nextOffset: undefined }
   }
 
-  /** Copies a compacted file completely. Returns the file that the leader has by now instead. */
+  /** Copies a compacted file completely. If the leader has replaced it meanwhile, returns the file that it has instead. */
   async #copyCompacted(segment: Segment, { file: number, size }: OtherFile): Promise<Copied> {
     const { disk, directory } = this.#options
     const unfinished = fetchedPath(directory, this.#partition)
@@ -358,7 +367,7 @@ class PartitionFetch {
     let checksum = 0
     try {
       for (let position = 0; position < size;) {
-        // The end comes in a part of its own.
+        // The `Compaction` at the end of the file is requested separately from the batches.
         const bytes = (position < endPosition ? endPosition : size) - position
         const response = await this.#ask(segment, { file: number, position, bytes })
         if (!(response instanceof Uint8Array)) return response
@@ -394,13 +403,13 @@ class PartitionFetch {
       if (parseCompactedName(name)?.baseOffset === baseOffset) await disk.remove(`${path}/${name}`)
   }
 
-  /** Returns at least one byte. Waits until the leader has it. */
+  /** Requests a part from the leader, and waits until the leader has it. A result with bytes has at least one. */
   async #ask({ baseOffset }: Segment, part: FilePart): Promise<Uint8Array | 'deleted' | OtherFile> {
     const { snapshotIndex, askLeader, pause } = this.#options
     const bytes = Math.min(part.bytes, partBytes)
     const request = encodePart({ ...part, snapshotIndex, bytes, partition: this.#partition, baseOffset })
     for (;;) {
-      // A new leader may need this member, with another snapshot, before it can send anything but "later".
+      // The check is inside the loop: a new leader may answer only "later" until this member has taken another snapshot from it.
       requireWanted(this.#options)
       const response = await askLeader(request)
       switch (response[0]) {

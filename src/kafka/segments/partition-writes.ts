@@ -17,7 +17,7 @@ import type { SegmentIndexes } from './segment-indexes.ts'
 import type { SegmentRewrites } from './segment-rewrites.ts'
 import type { StoredSegments } from './stored-segments.ts'
 
-/** The system takes 1,024 parts at a time, and makes each time durable. */
+/** More buffers than this are joined before a write: the system takes 1,024 at a time, and makes each such step durable. */
 const writePartsMax = 1_000
 
 interface WriteParts {
@@ -108,7 +108,7 @@ export class PartitionWrites {
     }
     const hasNewPartitions = [...partitions.keys()].some((partition) => !stored.ends.has(partition))
     await forEachWithin(threads.writes, partitions, ([partition, parts]) => this.#appendTo(partition, parts))
-    // Each new directory was synced, unless a commit that found the disk full had created it.
+    // `makeDirectory` syncs a new directory, but not one that an earlier commit created before it found the disk full.
     if (hasNewPartitions) await disk.syncDirectory(directory)
   }
 
@@ -135,7 +135,7 @@ export class PartitionWrites {
     if (appends.some(({ position }) => position === 0)) await disk.syncDirectory(partitionDirectory)
   }
 
-  /** Returns the end of the batches. */
+  /** Notes that the batches are written, which shows them to readers. Returns the position after them. */
   #written(partition: PartitionName, append: Omit<SegmentAppend, 'partition'>): number {
     const { stored, indexes, directory } = this.#parts
     const { segment, position, batches } = append
@@ -149,7 +149,7 @@ export class PartitionWrites {
       indexes.sealed(segmentPath(directory, partition, before.segment))
     }
     const offset = (written.at(-1)?.lastOffset ?? segment - 1) + 1
-    // A commit after a full disk retries writes that had ended.
+    // The end never moves back, although a commit after a full disk repeats writes that had ended.
     if (offset > stored.endOffset(partition)) stored.ends.set(partition, { segment, position: end, offset })
     return end
   }

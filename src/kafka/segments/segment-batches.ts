@@ -21,7 +21,9 @@ export interface StoredBatch {
 
 /** Headers are read in parts of this size. So one read finds any batch of an index block. */
 const partBytesMax = 64 * 1024
-/** The log takes no commands of this size. A larger one in a damaged header would take much memory. */
+/**
+ * No batch is larger, because the log takes no command of this size. A larger size in a damaged header would take much memory.
+ */
 const batchBytesMax = 16 * 1024 * 1024
 
 /**
@@ -42,17 +44,17 @@ export function storedBatchAt(bytes: Uint8Array, start: number, limit: number): 
   return { baseOffset, lastOffset, maxTimestamp: maxTimestampOf(bytes, start), size }
 }
 
-/** The neighbours of a batch in its segment. */
+/** What is known about the place of a batch in its segment. */
 export interface BatchPlace {
   /** Bytes up to the end of the segment. */
   readonly limit: number
-  /** Offset after the last record before. */
+  /** The offset after the last record of the previous batch. */
   readonly nextOffset: number
   /** Some offsets are missing, because the segment was compacted. */
   readonly hasGaps: boolean
 }
 
-/** The same, but the batch must also continue the one before. Its checksum does not cover its offset. */
+/** Like `storedBatchAt`, but the batch must also continue the previous one. Its checksum does not cover its offset. */
 export function nextBatchAt(bytes: Uint8Array, start: number, place: BatchPlace): StoredBatch | string {
   const { limit, nextOffset, hasGaps } = place
   const batch = storedBatchAt(bytes, start, limit)
@@ -121,7 +123,7 @@ export function damagedAt(path: string, position: number, reason: string): Quora
   return new QuorateError('data-damaged', `${path} is damaged at byte ${position}: ${reason}`)
 }
 
-/** One write blocks the event loop only briefly, also if the batches are tiny. */
+/** Writes are limited so that each blocks the event loop only briefly, also if the batches are tiny. */
 const writeBytesMax = 8 * 1024 * 1024
 const writeBatchesMax = 4_000
 

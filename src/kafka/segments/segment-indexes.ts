@@ -31,7 +31,7 @@ export class SegmentIndexes {
   /** Indexes that are worth a file. */
   readonly #unsaved = new Set<string>()
 
-  /** `share` scales the limit. */
+  /** `share` returns the fraction of `blocksMax` that these indexes may use. */
   constructor(disk: Disk, logger: Logger, share: () => number) {
     this.#share = share
     this.#disk = disk
@@ -59,13 +59,13 @@ export class SegmentIndexes {
     return cached.index
   }
 
-  /** The segment gets no more batches. */
+  /** Notes that the segment gets no more batches, so its index is worth saving if it has several blocks. */
   sealed(path: string): void {
     const cached = this.#cached.get(path)
     if (cached !== undefined && cached.index.blockCount > 1) this.#unsaved.add(path)
   }
 
-  /** The segment has another file now, with an index that covers all of it. */
+  /** Replaces the index of the file `before` by the complete index of the segment's new file, `path`. */
   replace(before: string, path: string, index: SegmentIndex): void {
     this.#drop(before)
     this.#keep(path, { index, completing: undefined, savedBlocks: 0 })

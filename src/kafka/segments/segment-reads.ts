@@ -13,7 +13,7 @@ import { blockBytesMin } from './segment-index.ts'
 
 /** A part of a file that begins with an index block. */
 export interface BatchRange extends BytesRange {
-  /** Offset with which it begins. */
+  /** The offset with which the range begins. */
   readonly nextOffset: number
   /** Some offsets are missing, because the segment was compacted. */
   readonly hasGaps: boolean

@@ -10,9 +10,9 @@ export type ReadSegment = (position: number, bytes: number) => Promise<Uint8Arra
 
 /** A segment on another member. */
 export interface SegmentReplica {
-  /** The segment as it was appended. It has no bytes if that member has compacted it. */
+  /** Reads the segment as it was appended. It returns no bytes if that member has compacted the segment. */
   readonly read: ReadSegment
-  /** Undefined if that member has not compacted it. */
+  /** Opens the compacted file of that member. Undefined if the member has not compacted the segment. */
   openCompacted(): Promise<CompactedCopy | undefined>
 }
 
@@ -34,7 +34,7 @@ export interface BatchesEnd {
 /** The start of the next batch. */
 export interface SegmentPlace {
   readonly position: number
-  /** Undefined: the next offset is unknown. */
+  /** The offset with which the batch must begin. Undefined if it is unknown. */
   readonly nextOffset: number | undefined
 }
 
@@ -70,7 +70,7 @@ export async function readGood(
   return size === 0 ? undefined : { bytes: bytes.subarray(0, size), nextOffset: next }
 }
 
-/** The same from the first copy that is good there. Copies that cannot be reached are left out. */
+/** Like `readGood`, from the first replica that has a good batch at `place`. Replicas that cannot be reached are skipped. */
 export async function readGoodCopy(
   replicas: readonly Pick<SegmentReplica, 'read'>[],
   place: SegmentPlace,
@@ -94,7 +94,7 @@ export interface DamagedSegment {
   readonly path: string
   /** Size of its batches. */
   readonly end: number
-  /** A compacted file is replaced as a whole. Returns false if no copy fits. Undefined: the segment was not compacted. */
+  /** Replaces a compacted file as a whole, and returns false if no copy fits. Undefined if the segment was not compacted. */
   readonly replace: ((replicas: readonly SegmentReplica[]) => Promise<boolean>) | undefined
   readonly read: ReadSegment
   /** Resolves if the group still has the segment. Errors: `offset-out-of-range` if not; `no-leader` if nobody can tell now. */
@@ -108,7 +108,7 @@ export interface DamagedSegment {
  * the damaged one. If a crash interrupts that, the batch is damaged again, and its next reader finds out.
  */
 export class SegmentRepairs {
-  /** Segments in which damage was found since the start. */
+  /** The number of segments in which damage was found since the start. */
   damaged = 0
   readonly #logger: Logger
   readonly #replicas: FindReplicas
@@ -176,7 +176,7 @@ export class SegmentRepairs {
     this.#repaired(path, repairedBytes)
   }
 
-  /** Returns the error for the reader. The operator gets it once. */
+  /** Returns the error for the reader, and logs it once for each segment. */
   #notRepaired(path: string, cause: QuorateError, advice: string): QuorateError {
     const error = new QuorateError('data-damaged', `${cause.message}. ${advice}`, { cause })
     if (!this.#hopeless.has(path))

@@ -17,7 +17,7 @@ interface RewriteParts {
   readonly indexes: SegmentIndexes
   readonly stored: StoredSegments
   readonly reads: PartitionReads
-  /** Shared with commits and repairs, so that changes of names follow one another. */
+  /** Serializes changes of file names. Commits and repairs use it, too. */
   readonly changes: Semaphore
   readonly ended: () => void
 }
@@ -42,14 +42,14 @@ export class SegmentRewrites {
     return this.#running === undefined
   }
 
-  /** The segments with these base offsets are being removed. Undefined: the whole partition. */
+  /** Notes that the segments with these base offsets are being removed; with undefined, the whole partition. */
   removed(partition: PartitionName, segments: readonly number[] | undefined): void {
     const rewrite = this.#running
     if (rewrite?.partition === partition)
       rewrite.isObsolete ||= segments?.includes(rewrite.baseOffset) !== false
   }
 
-  /** All files are being restored. */
+  /** Notes that all files are being restored. */
   restored(): void {
     if (this.#running !== undefined) this.#running.isObsolete = true
   }
@@ -78,7 +78,7 @@ export class SegmentRewrites {
         const compacted = await write(writer).finally(() => file.close())
         await this.#change(rewrite, () => this.#replace(partition, segment, writer, compacted))
       } catch (error) {
-        // It may be large, and the disk full.
+        // The unfinished file is removed at once, because it may be large and the disk full.
         await changes.run(() => disk.remove(unfinished)).catch(() => undefined)
         throw error
       }
@@ -91,7 +91,7 @@ export class SegmentRewrites {
   /** Runs a step that changes names, unless the segment is gone. */
   #change<T>(rewrite: RunningRewrite, action: () => Promise<T>): Promise<T> {
     return this.#parts.changes.run(async () => {
-      // Checked inside the gate: a commit that was ahead in its queue may have removed the segment.
+      // This is checked inside the semaphore: a commit that was ahead in its queue may have removed the segment.
       if (rewrite.isObsolete) throw outOfRange(rewrite.partition, 'its segment was removed')
       return await action()
     })

@@ -9,7 +9,7 @@ export interface ScrubbedPartitions {
   readonly directory: string
   readonly files: Pick<PartitionFiles, 'read' | 'damagedSegments'>
   partitions(): Iterable<PartitionName>
-  /** Empty if the partition is gone. */
+  /** Returns the segments of a partition, or none if it is gone. */
   segments(partition: PartitionName): readonly Segment[]
 }
 

@@ -21,7 +21,7 @@ export interface SegmentFile {
   readonly end: number
   /** Size of the batches when all are written. */
   readonly bytes: number
-  /** Undefined: it has everything that was appended. */
+  /** The compacted file. Undefined: the segment has everything that was appended. */
   readonly compacted: CompactedFile | undefined
 }
 
@@ -43,7 +43,10 @@ export class StoredSegments {
     return this.ends.get(partition)?.offset ?? 0
   }
 
-  /** False for a discarded segment, and for one that was compacted after the snapshot while the log is applied again. */
+  /**
+   * Whether appends to the segment are written. They are skipped for a discarded segment, and, while the log is applied again,
+   * for one that was compacted after the snapshot.
+   */
   takesAppends(partition: PartitionName, baseOffset: number): boolean {
     const isDiscarded = baseOffset <= (this.discarded.get(partition) ?? -1)
     return !isDiscarded && this.compacted.get(partition, baseOffset) === undefined

@@ -1,14 +1,15 @@
 import type { AbortedTransaction } from './contract.ts'
 
-/** Numbers for each transaction. One flat list needs a third of the memory of objects. */
+/** Each transaction takes this many numbers in one flat list, which needs a third of the memory of objects. */
 const width = 3
-/** The approximate limit for all partitions together. */
+/** The approximate limit of aborted transactions for all partitions together. */
 const abortedMax = 10_000_000
 const perPartition = { min: 10_000, max: 1_000_000 } as const
 
 /**
- * How many aborted transactions a partition may have. Above it, no new transaction begins there until records are deleted: an
- * evicted one would show its records to consumers. It depends only on the state, so all replicas refuse the same batches.
+ * Returns how many aborted transactions a partition may have. At this limit, no new transaction begins there until records are
+ * deleted, because forgetting an aborted transaction would show its records to consumers. The limit depends only on the state, so
+ * all replicas refuse the same batches.
  */
 export function abortedPerPartition(partitions: number): number {
   return Math.min(Math.max(Math.floor(abortedMax / partitions), perPartition.min), perPartition.max)

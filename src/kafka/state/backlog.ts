@@ -20,7 +20,7 @@ export function unreadBytes({ startOffset, stableOffset, segments }: Segments, o
   return bytes
 }
 
-/** The first offset from which on there are at most `bytesMax` unread bytes. */
+/** Returns the first offset at which a consumer has at most `bytesMax` unread bytes. */
 export function startOfLast(bytesMax: number, state: Segments): number {
   const { startOffset, stableOffset, segments } = state
   for (const { baseOffset, endOffset, bytes } of segments) {

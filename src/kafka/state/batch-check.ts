@@ -2,7 +2,7 @@ import { type BatchHeader, errorCodes } from '../codec/index.ts'
 import { abortedPerPartition } from './aborted-transactions.ts'
 import type { PartitionTransactions } from './partition-transactions.ts'
 
-/** Returns the error code for a batch that cannot be stored. `partitions` is the number of all partitions. */
+/** Returns the error code with which a batch is refused, or `none`. `partitions` is the number of partitions in the group. */
 export function refusalOf(
   header: BatchHeader,
   transaction: number | undefined,

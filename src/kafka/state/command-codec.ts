@@ -210,7 +210,7 @@ export function writeText(writer: ByteWriter, text: string): void {
   for (let i = 0; i < text.length; i++) writer.u8(text.charCodeAt(i))
 }
 
-/** Names of partitions are. For them, a loop takes a fraction of the time of the native encoder. */
+/** Partition names are short ASCII texts. For such texts, a loop takes a fraction of the time of the native encoder. */
 function isShortAscii(text: string): boolean {
   if (text.length > shortTextLength) return false
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= 0x80) return false

@@ -13,7 +13,7 @@ export interface GroupRow {
   readonly kind: 'group'
   readonly group: string
   readonly state: Uint8Array
-  /** Group clock when it was saved. The last change of an empty group is that it became empty. */
+  /** Group clock when the state was saved. For an empty group, this is when it became empty. */
   readonly savedMs: number
   snapshot: number
 }
@@ -106,8 +106,8 @@ export class ConsumerGroups {
   }
 
   /**
-   * Partitions whose offset the group has not used for `unusedMs`. That is counted from the later of its commit and the last
-   * change of the group: while it has members, it does not commit if there is nothing to read.
+   * Returns the partitions whose offset the group has not used for `unusedMs`. The time counts from the commit or from the last
+   * change of the group, whichever is later, because a group with members does not commit while there is nothing to read.
    */
   unusedOffsets(group: string, clockMs: number, unusedMs: number): readonly PartitionName[] {
     const savedMs = this.#saved.get(group)?.savedMs ?? 0
@@ -121,7 +121,7 @@ export class ConsumerGroups {
     this.deleteOffsets(group, this.unusedOffsets(group, clockMs, unusedMs))
   }
 
-  /** Deletes what all groups have of these partitions. */
+  /** Deletes the committed offsets and the share group states of these partitions. */
   drop(partitions: ReadonlySet<PartitionName>): void {
     this.removeShares(partitions)
     for (const [group, offsets] of this.#offsets) {

@@ -5,8 +5,8 @@ export type PartitionName = string
 
 export type EventCommand =
   /**
-   * With `producersMax`, a partition forgets no active producer, and refuses a further one with `policyViolation` if it has that
-   * many. Without it, a partition with too many producers forgets the oldest.
+   * With `producersMax`, a partition forgets no active producer, and refuses a new producer with `policyViolation` if it has that
+   * many active ones. Without it, a partition with too many producers forgets the oldest.
    */
   | {
       readonly kind: 'append'
@@ -36,18 +36,18 @@ export type EventCommand =
 export interface Settings {
   /** `topic/` and the id of a topic, or `group/` and the name of a share group. */
   readonly name: string
-  /** That of the catalog's entry. 0 for a tombstone. */
+  /** The version of the entry in the catalog. 0 for a tombstone. */
   readonly version: number
   /** Undefined: the tombstone of a topic. Its partitions accept no more batches. */
   readonly configuration: Readonly<Record<string, string>> | undefined
 }
 
 export interface StoredSettings extends Settings {
-  /** Of the entry that wrote them. */
+  /** The index of the log entry that wrote these settings. */
   readonly index: number
 }
 
-/** Keeps settings. It has no effect unless `replaces` is the index of the present ones, or 0 if there are none. */
+/** Stores settings. It has no effect unless `replaces` is the `index` of the stored settings, or 0 if there are none. */
 export interface ConfigureCommand extends Settings {
   readonly kind: 'configure'
   readonly replaces: number
@@ -60,7 +60,7 @@ export interface Hold {
   readonly topics: readonly string[]
   /** When the backup began, or its last increment. */
   readonly sinceMs: number
-  /** Only segments whose last batch came before it may be compacted. */
+  /** A segment may be compacted only if its last batch was appended before this time. */
   readonly compactableBeforeMs: number
 }
 
@@ -68,7 +68,7 @@ export interface Hold {
 export interface SplitCommand {
   readonly kind: 'split'
   readonly child: number
-  /** Also those without records. */
+  /** The partitions that move to the child, including those without records. */
   readonly partitions: readonly PartitionName[]
   readonly slots: readonly number[]
 }
@@ -76,7 +76,7 @@ export interface SplitCommand {
 /** Commands for a group that coordinates consumer groups and transactions. */
 export type CoordinatorCommand =
   | { readonly kind: 'commitOffsets'; readonly group: string; readonly offsets: readonly CommittedOffset[] }
-  /** `partitions` undefined: all. */
+  /** Deletes the committed offsets of a consumer group in `partitions`, or in all partitions if that is undefined. */
   | {
       readonly kind: 'deleteOffsets'
       readonly group: string
@@ -84,13 +84,16 @@ export type CoordinatorCommand =
     }
   /** Deletes the offsets of a group that has no members, if neither they nor its state were written for `unusedMs`. */
   | { readonly kind: 'expireOffsets'; readonly group: string; readonly unusedMs: number }
-  /** Keeps the state of a consumer group, whose bytes have no meaning here. `state` undefined: deletes it. */
+  /** Stores the state of a consumer group as opaque bytes, or deletes it if `state` is undefined. */
   | { readonly kind: 'saveGroup'; readonly group: string; readonly state: Uint8Array | undefined }
-  /** Only for the first group. */
+  /** Reserves the next `count` producer ids. Only the first partition group gets this command. */
   | { readonly kind: 'reserveProducerIds'; readonly count: number }
   /** Gives reserved ids to a group that has only some slots, for its transactional producers. */
   | { readonly kind: 'grantProducerIds'; readonly first: number; readonly count: number }
-  /** Offsets that wait for the outcome of a transaction, which knows this consumer group. It has no effect in another term. */
+  /**
+   * Stages offsets until the outcome of their transaction is known. The transaction already names this consumer group. The
+   * command has no effect in another Raft term than `term`.
+   */
   | (StagedTransaction & {
       readonly kind: 'stageOffsets'
       readonly term: number
@@ -107,12 +110,12 @@ interface StagedTransaction {
 }
 
 /**
- * Appends the records of a transaction on keys, which group 0 has committed. Names of deliveries sort in the order of its log.
- * The command does nothing unless `previous` is the last delivery. So each is appended once and in order, also if it is retried.
+ * Appends the records of an etcd transaction, which group 0 has committed. Names of deliveries sort in the order of its log. The
+ * command does nothing unless `previous` is the last delivery. So each is appended once and in order, also if it is retried.
  */
 export interface DeliverCommand {
   readonly kind: 'deliver'
-  /** Empty: there was none before. */
+  /** The name of the delivery before this one. Empty if there was none. */
   readonly previous: string
   readonly name: string
   readonly appends: readonly Append[]
@@ -125,11 +128,14 @@ export interface DeliverCommand {
 export interface RestoreCommand {
   readonly kind: 'restore'
   readonly partition: PartitionName
-  /** 0: the partition has no state yet. Its first batch must then contain `startOffset`. */
+  /**
+   * The end offset that the partition must have. 0 means that it has no state yet; its first batch must then contain
+   * `startOffset`.
+   */
   readonly after: number
   readonly startOffset: number
   readonly segmentBytesMax: number
-  /** The transactions that markers among the batches abort, in the order of these. */
+  /** The transactions that the abort markers in `batches` end, in the order of these markers. */
   readonly aborted: readonly AbortedTransaction[]
   /** Whole batches, one after the other. The caller has checked their checksums. */
   readonly batches: Uint8Array
@@ -158,7 +164,7 @@ export interface Mark {
   readonly transaction: number
   readonly isCommitted: boolean
   readonly producer: ProducerEpoch
-  /** Term of the group that coordinates it. */
+  /** The Raft term of the partition group that coordinates the transaction. */
   readonly coordinatorEpoch: number
 }
 
@@ -168,12 +174,12 @@ export interface ProducerEpoch {
   readonly epoch: number
 }
 
-/** Changes a transactional producer. The group with the slot of its id has it. All of them can be retried. */
+/** A command that changes a transactional producer, in the group that owns the slot of its id. Each one can be retried. */
 export type TransactionCommand = {
   readonly transactionalId: string
   /**
-   * The command has no effect in a later term than this one. Undefined: it may have any. A client that gets no response asks the
-   * next coordinator, and continues. Its old request could then end or change its next transaction.
+   * The command has no effect in another Raft term than this one. Undefined: any term will do. A client that gets no response
+   * asks the next coordinator, and continues. Without this check, its old request could end or change its next transaction.
    */
   readonly term?: number | undefined
 } & (
@@ -193,7 +199,10 @@ export type TransactionCommand = {
       readonly canBegin: boolean
     }
   | {
-      /** The offsets become visible when the transaction is committed. Once slots are spread, it only names the group. */
+      /**
+       * Adds offsets, which become visible when the transaction commits. Once a split has spread the slots, the command only
+       * names the consumer group, and `stageOffsets` carries the offsets.
+       */
       readonly kind: 'addOffsets'
       readonly producer: ProducerEpoch
       readonly canBegin: boolean
@@ -210,13 +219,13 @@ export type TransactionCommand = {
     }
   /** Aborts a transaction that is open for too long, and excludes its producer. */
   | { readonly kind: 'expireTransaction'; readonly transaction: number }
-  /** All partitions of the transaction have its marker. `hasSettled`: its staged offsets have the outcome, too. */
+  /** Records that all partitions of the transaction have its marker. `hasSettled`: its staged offsets are settled, too. */
   | { readonly kind: 'completeTransaction'; readonly transaction: number; readonly hasSettled?: true }
 )
 
 export interface TransactionPartition {
   readonly partition: PartitionName
-  /** Number of its partition group. */
+  /** The number of the partition group that holds the partition. */
   readonly group: number
 }
 
@@ -224,7 +233,7 @@ export interface TransactionResult {
   readonly kind: 'transaction'
   /** An error code of the Kafka protocol. `concurrentTransactions`: the last transaction is still ending. */
   readonly errorCode: number
-  /** The producer as of now. Undefined after an error. */
+  /** The id and the epoch of the producer after the command. Undefined after an error. */
   readonly producer: ProducerEpoch | undefined
   /** Number of the open transaction, or of the last one. 0 if there is none, and after an error. */
   readonly transaction: number
@@ -246,14 +255,14 @@ export interface CommittedOffset {
 }
 
 /**
- * Keeps how far a share group is in a partition, whose bytes have no meaning here. Refused unless `version` is that of the
- * present state (0: there is none), so a former leader cannot replace what its successor has saved.
+ * Stores the progress of a share group in a partition as opaque bytes. The command is refused unless `version` is that of the
+ * stored state (0 if there is none), so a former leader cannot replace what its successor has saved.
  */
 export interface SaveShare {
   readonly partition: PartitionName
   readonly group: string
   readonly version: number
-  /** Undefined: deletes it. */
+  /** The new state. Undefined deletes the stored one. */
   readonly state: Uint8Array | undefined
 }
 
@@ -275,13 +284,13 @@ export interface StoredOffset extends CommittedOffset {
 }
 
 export type EventResult =
-  /** In the order of `appends`. Empty if it was not the turn of a delivery. */
+  /** `results` is in the order of `appends`. It is empty if a delivery was ignored because it was not the next one. */
   | { readonly kind: 'appended'; readonly results: readonly AppendResult[] }
-  /** In the order of `trims`. */
+  /** `results` is in the order of `trims`. */
   | { readonly kind: 'trimmed'; readonly results: readonly TrimResult[] }
   /** The end of the partition after the command. */
   | { readonly kind: 'restored'; readonly endOffset: number }
-  /** The ids from `first` on, as many as requested. */
+  /** The reserved ids begin at `first`. There are as many as the command requested. */
   | { readonly kind: 'producerIds'; readonly first: number }
   | TransactionResult
   /** The version of the saved state. Undefined: it was refused, because another writer has changed the state. */

@@ -11,11 +11,13 @@ import { slotCount, slotOf, slottedNumber } from './slots.ts'
 import { StagedOffsets, type StagedRow } from './staged-offsets.ts'
 import { refusedTransaction, type TransactionRow, Transactions } from './transactions.ts'
 
-/** What a group knows of its share, once the slots are spread over several groups. */
+/** The slots that a partition group owns, and its producer ids. The row exists once a split has spread the slots. */
 export interface SlotsRow {
   readonly kind: 'slots'
   readonly slots: ReadonlySet<number>
-  /** The ids for its transactional producers, which the first group has reserved. */
+  /**
+   * The next unused id for transactional producers. The first group has reserved the ids up to `producerIdEnd` for this group.
+   */
   readonly nextProducerId: number
   readonly producerIdEnd: number
   /** Number of the last snapshot that has this row. */
@@ -56,7 +58,10 @@ export class CoordinatorState {
     this.#beforeRemoval = beforeRemoval
   }
 
-  /** The same value until the next split. Undefined: the first group has all, and any other has none. */
+  /**
+   * The slots that this group owns; the same object until the next split. Undefined before the slots are spread: the first group
+   * then owns all, and any other group none.
+   */
   get slots(): ReadonlySet<number> | undefined {
     return this.#share?.slots
   }
@@ -166,7 +171,7 @@ export class CoordinatorState {
     return rows
   }
 
-  /** Moves the offsets of all transactions to their consumer groups. A transaction keeps the names of these. */
+  /** Stages the offsets of all unfinished transactions. Each transaction keeps only the names of its consumer groups. */
   #stageAll(stamp: { readonly usedMs: number; readonly snapshot: number }): void {
     for (const row of [...this.transactions.unfinished()]) {
       const { transactionalId, transaction } = row
@@ -203,7 +208,7 @@ export class CoordinatorState {
     return result
   }
 
-  /** Whether the proposer believed that transactions still keep their offsets. */
+  /** Whether the command was proposed for the rules before a split, under which a transaction keeps its own offsets. */
   #predatesSplit(command: TransactionCommand): boolean {
     if (command.kind === 'addOffsets') return command.offsets.length > 0
     if (command.kind !== 'completeTransaction' || command.hasSettled === true) return false

@@ -1,6 +1,6 @@
 import type { AppendResult, DeliverCommand, PartitionName } from './contract.ts'
 
-/** A caller that waits for a delivery looks for its results as soon as it is applied. */
+/** The results of this many deliveries are kept. Few suffice: a waiting caller reads them as soon as its delivery is applied. */
 const resultsMax = 4_096
 
 interface Delivered {
@@ -15,12 +15,15 @@ interface Delivered {
 export class Deliveries {
   readonly #results = new Map<string, Delivered>()
 
-  /** Undefined if this replica did not append the delivery itself, or long ago. */
+  /** Returns the result of a delivery in a partition. Undefined if this replica did not apply it, or has dropped the result. */
   get(name: string, partition: PartitionName): AppendResult | undefined {
     return this.#results.get(name)?.results.get(partition)
   }
 
-  /** The base offsets of the deliveries after the name `after`, up to `last`. Undefined if this replica lacks one of them. */
+  /**
+   * Returns the base offsets, by partition, of the deliveries after the name `after` up to `last`. Undefined if this replica
+   * lacks the results of one of them.
+   */
   offsetsAfter(after: string, last: string): ReadonlyMap<PartitionName, readonly number[]> | undefined {
     const offsets = new Map<PartitionName, number[]>()
     for (let name = last; name > after;) {
@@ -36,7 +39,7 @@ export class Deliveries {
     return offsets
   }
 
-  /** A delivery has at most one batch for each partition. */
+  /** Keeps the results of a delivery, which has at most one batch for each partition. */
   add({ previous, name, appends }: DeliverCommand, results: readonly AppendResult[]): void {
     this.#results.set(name, {
       previous,
@@ -49,7 +52,7 @@ export class Deliveries {
   }
 }
 
-/** Whether it is the turn of a delivery. `last` is the name of the last one. */
+/** Whether this delivery directly follows the last applied one, whose name is `last`. */
 export function isNextDelivery({ previous, name }: DeliverCommand, last: string): boolean {
   return previous === last && name > previous
 }

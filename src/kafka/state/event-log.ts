@@ -65,7 +65,10 @@ export class EventLog {
   #groups: ConsumerGroups = this.#noGroups()
   #coordinator: CoordinatorState = this.#noCoordinator(this.#groups)
   readonly deliveries: Deliveries = new Deliveries()
-  /** The changes that are under way make the files durable up to `index`. They contain the first `batches` recent batches. */
+  /**
+   * The last changes that `takeBatch` returned: they make the files durable up to the log index `index`, and contain the first
+   * `batches` recent batches.
+   */
   #taken = { index: -1, batches: 0 }
   #restore: SnapshotDecoder | undefined
   /** The partitions whose idle producers are still to be removed. */
@@ -83,7 +86,7 @@ export class EventLog {
 
   // ---- reads ----------------------------------------------------------------------------------------------
 
-  /** Undefined: nothing was ever appended. The partition then starts and ends at 0. */
+  /** Returns the state of a partition. Undefined if nothing was ever appended: it then starts and ends at 0. */
   partition(name: PartitionName): PartitionState | undefined {
     return this.#state.partitions.get(name)?.stateAt(this.#state.head.clockMs)
   }
@@ -105,19 +108,19 @@ export class EventLog {
     return this.#state.splits.rows
   }
 
-  /** By their names. */
+  /** The settings of topics and share groups, by `Settings.name`. */
   get settings(): ReadonlyMap<string, StoredSettings> {
     return this.#state.settings.all
   }
 
-  /** The partition's share of the last batches of the group. */
+  /** Returns the size of the partition's batches among the recent batches in memory. */
   recentBytes(name: PartitionName): number {
     return this.#state.partitions.get(name)?.tail.bytes ?? 0
   }
 
   /**
-   * Whole batches from memory, beginning with the one that contains `offset`: the first one always, more while they have at most
-   * `bytesMax` together. Empty at the end of the partition. Undefined: read the files.
+   * Returns whole batches from memory, beginning with the one that contains `offset`: the first one always, more while they have
+   * at most `bytesMax` together. The list is empty at the end of the partition. Undefined: the batch is only in the files.
    */
   readRecent(name: PartitionName, offset: number, bytesMax: number): readonly Uint8Array[] | undefined {
     const partition = this.#state.partitions.get(name)
@@ -191,7 +194,7 @@ export class EventLog {
     return this.#state.partitions.get(name)?.transactions?.abortedWithin(offset, end) ?? []
   }
 
-  /** Visits every partition. */
+  /** Returns the number of producers, summed over all partitions. It visits every partition. */
   countProducers(): number {
     let total = 0
     for (const { producers } of this.#state.partitions.values()) total += producers?.size ?? 0
@@ -258,8 +261,8 @@ export class EventLog {
   }
 
   /**
-   * Checksum over all entries: place and command of each, but of a batch only its header, after it got its offset. The header has
-   * the checksum of the rest.
+   * A running checksum over the index, the term and the command of all entries. Of a batch it covers only the header, after the
+   * batch got its offset: the header contains the checksum of the records.
    */
   get digest(): number {
     return this.#state.head.digest
@@ -290,7 +293,7 @@ export class EventLog {
   applyNothing({ index, term }: { index: number; term: number }): void {
     const { head } = this.#state
     assert(index === head.appliedIndex + 1, 'entries are applied in order, each one once')
-    // The caller has abandoned a damaged snapshot, and applies the whole log instead.
+    // A restore that is open at this point was abandoned: its snapshot was damaged, and the caller applies the whole log instead.
     this.#restore = undefined
     head.appliedIndex = index
     head.appliedTerm = term
@@ -343,7 +346,7 @@ export class EventLog {
         for (const name of command.partitions) appended.add(name)
         return { kind: 'done' }
       case 'saveShare': {
-        // No other state has the index of this entry as its version.
+        // The log index serves as the version, because no earlier state can have had it.
         const version = command.state === undefined ? 0 : entry.index
         const share = { ...command, state: command.state?.slice() }
         const isSaved =
@@ -363,7 +366,10 @@ export class EventLog {
     }
   }
 
-  /** An open snapshot ends, because it would refer to files that leave. */
+  /**
+   * Moves partitions and slots to the child of a split. An open snapshot is abandoned, because it would refer to files that
+   * leave.
+   */
   #giveAway({ child, partitions: names, slots }: SplitCommand): void {
     this.#state.snapshot = undefined
     const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
@@ -416,7 +422,7 @@ export class EventLog {
     this.#state.recent.durable(this.#taken.batches)
   }
 
-  /** The segments of the partition, after the deleted ones that holds keep. */
+  /** Returns all segments that have a file: first the deleted ones that holds keep, then the partition's own. */
   storedSegments(name: PartitionName): readonly Segment[] {
     const own = this.partition(name)?.segments ?? []
     return this.#state.holds.recordsOf(name)?.segments.concat(own) ?? own
@@ -426,9 +432,9 @@ export class EventLog {
     this.#state.recent.resize(bytesMax)
   }
 
-  /** Frees the memory of idle producers, some partitions at a time. */
+  /** Frees the memory of idle producers, some partitions at a time. Returns true if the sweep has more to do. */
   maintain(): boolean {
-    // A snapshot has the producers that were known when it was opened.
+    // The sweep waits for an open snapshot, which must contain the producers that were known when it was opened.
     if (this.#state.snapshot !== undefined) return false
     const { clockMs } = this.#state.head
     if (this.#sweep === undefined) {
@@ -458,20 +464,20 @@ export class EventLog {
     return this.#state.holds.plan(request, this.clockMs, this.#state.partitions.values())
   }
 
-  /** It lasts until `releaseLocally`, a restart or a received snapshot. */
+  /** Places a hold on this replica only, without a command. It lasts until `releaseLocally`, a restart or a received snapshot. */
   holdLocally(request: HoldRequest): void {
     const hold = this.planHold(request)
     if (hold !== undefined) this.#state.holds.place(hold, Number.POSITIVE_INFINITY, this.#state.changes)
   }
 
-  /** Other holds with these ids stay. The files are removed after the next entry. */
+  /** Releases the local holds with these ids; replicated ones stay. Their files are removed after the next entry is applied. */
   releaseLocally(ids: readonly string[]): void {
     this.#state.holds.releaseLocal(ids, this.#state.changes)
   }
 
   // ---- snapshots ------------------------------------------------------------------------------------------
 
-  /** One snapshot is open at a time. */
+  /** Opens a snapshot of the present state. Only one may be open at a time. */
   openSnapshot(): {
     appliedIndex: number
     appliedTerm: number
@@ -500,7 +506,7 @@ export class EventLog {
     }
   }
 
-  /** `holds` are copies, so their changes need not tell the snapshot. */
+  /** Yields all rows of a snapshot. `holds` are copies, so a later change of a hold need not call `include`. */
   *#rows(holds: readonly Row[]): Generator<Row, void, void> {
     yield* holds
     yield* this.#state.partitions.values()
@@ -511,7 +517,7 @@ export class EventLog {
     yield* this.#coordinator.rows()
   }
 
-  /** Replaces the whole state. It is empty until `finish`, and stays so if that is not called. */
+  /** Begins to replace the whole state by a snapshot. The state is empty until `finish`, and stays so if that is never called. */
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
     this.#clear()
     const rows = new SnapshotRows((row) => this.#state.snapshot?.include(row))

@@ -35,7 +35,7 @@ export class PendingChanges {
     return { operations: operations + this.#operations, bytes: bytes + this.#bytes }
   }
 
-  /** Counts an applied command that may change no file. So the applied index of the files follows. */
+  /** Counts an applied command, also one that changes no file, so that the applied index of the files keeps up with the log. */
   command(): void {
     this.#operations++
   }
@@ -67,12 +67,12 @@ export class PendingChanges {
     this.#given.push(given)
   }
 
-  /** The partitions that were given last are deleted instead. */
+  /** Undoes the last `give`: the files of those partitions are deleted instead of moved to the child. */
   discardGiven(): void {
     for (const partition of this.#given.pop()?.partitions ?? []) this.removePartition(partition)
   }
 
-  /** Undefined while earlier changes are under way. */
+  /** Returns the collected changes and starts a new collection. Undefined while earlier changes are under way. */
   take(): FileChanges | undefined {
     if (this.#taken !== undefined) return undefined
     const removed: FileChanges['removed'][number][] = []

@@ -21,13 +21,16 @@ export function advanceClock({ clockMs, lastTimeMs }: ClockState, timeMs: number
   return { clockMs: clockMs + stepMs, lastTimeMs: timeMs }
 }
 
-/** The times of commands that make the clock count all from `startMs` to `endMs`, whatever the command before them had. */
+/**
+ * Returns the timestamps for a series of commands that advance the clock by the whole time from `startMs` to `endMs`, whatever
+ * the timestamp of the command before them.
+ */
 export function clockSteps(startMs: number, endMs: number): number[] {
   const count = Math.ceil((endMs - startMs) / stepMsMax)
   return Array.from({ length: count + 1 }, (_, i) => Math.min(startMs + i * stepMsMax, endMs))
 }
 
-/** Leader tasks, as `replication` calls them: a command that changes nothing, when the group is quiet. */
+/** The leader tasks that `replication` runs: in a quiet group they propose an empty command, which advances the group clock. */
 export class ClockTasks {
   readonly #appliedCommands: () => number
   /** `appliedCommands` when it last changed, and the monotonic clock at that time. Undefined: this node does not lead. */
@@ -45,7 +48,7 @@ export class ClockTasks {
     this.#last = undefined
   }
 
-  /** Nothing waits for a renewal here, so a stall counts like any other time. */
+  /** Does nothing after a stall of the leader: no lease depends on these tasks, so a stall counts like any other time. */
   postpone(): void {}
 
   tick(nowMs: number): readonly Uint8Array[] {
@@ -56,7 +59,7 @@ export class ClockTasks {
     return isDue ? [encodeEventCommand({ kind: 'trim', trims: [] })] : []
   }
 
-  /** The next tick returns the command again. */
+  /** Notes that the command was not proposed, so that the next tick returns it again. */
   refused(): void {
     if (this.#last !== undefined) this.#last.sinceMs = Number.NEGATIVE_INFINITY
   }

@@ -11,7 +11,7 @@ export interface HoldRow extends Hold {
   snapshot: number
 }
 
-/** What was deleted from a partition, and is kept. Its own segments follow these without a gap. */
+/** The deleted segments and aborted transactions of a partition that holds keep. The live segments follow them without a gap. */
 export interface HeldRow {
   readonly kind: 'held'
   readonly name: PartitionName
@@ -27,7 +27,10 @@ interface HeldRecords {
   readonly aborted: readonly AbortedTransaction[]
 }
 
-/** What a backup wants of its hold. Only `renew` does not create it. `advance` begins the next increment. */
+/**
+ * What a backup wants of its hold. `keep` and `advance` create a missing hold, `renew` does not. `advance` begins the next
+ * increment.
+ */
 export interface HoldRequest {
   readonly id: string
   readonly step: 'keep' | 'renew' | 'advance'
@@ -36,11 +39,14 @@ export interface HoldRequest {
 
 /** A hold lasts this long after its last command. That is more than the largest step of the group clock. Part of the format. */
 export const holdMs: number = 15 * 60 * 1_000
-/** A group ignores further holds. Part of the format. */
+/** A group has at most this many holds, and ignores further ones. Part of the format. */
 export const holdsMax = 32
-/** Of the kept segments and aborted transactions of one partition. Beyond it, the holds lose them. Part of the format. */
+/**
+ * The most segments and aborted transactions that holds keep for one partition. Beyond it, all of them are dropped. Part of the
+ * format.
+ */
 export const heldCountMax = 10_000
-/** A younger hold needs no command to go on. */
+/** A hold that was placed or renewed within this time is not renewed again, which saves commands. */
 const renewalMs = 60 * 1_000
 const nothingHeld = { segments: [], aborted: [] } as const
 
@@ -51,7 +57,8 @@ const nothingHeld = { segments: [], aborted: [] } as const
  * A program that moves a record writes a copy and deletes the original. The copy can be too late for a backup, which therefore
  * needs the original.
  *
- * A _local_ hold stands in where no command can be committed. It changes no result, and no snapshot has it or its records.
+ * A _local_ hold exists on one replica only, for when no command can be committed. It changes no result, and no snapshot has it
+ * or its records.
  */
 export class Holds {
   readonly #holds = new Map<string, HoldRow>()
@@ -66,14 +73,14 @@ export class Holds {
     return Math.min(...Array.from(this.#holds.values(), (hold) => hold.compactableBeforeMs))
   }
 
-  /** Of the deleted segments that are kept. */
+  /** The size of the deleted segments that holds keep. */
   get bytes(): number {
     let bytes = 0
     for (const { segments } of this.#held.values()) for (const segment of segments) bytes += segment.bytes
     return bytes
   }
 
-  /** Undefined: no hold keeps deleted records of it. */
+  /** Returns the deleted records of a partition that holds keep, or undefined if there are none. */
   recordsOf(name: PartitionName): HeldRecords | undefined {
     const startOffset = startOf(name, this.#holds.values())
     if (startOffset === Number.POSITIVE_INFINITY) return undefined
@@ -81,7 +88,7 @@ export class Holds {
     return { startOffset, segments, aborted }
   }
 
-  /** The hold that fulfils `request`. Undefined: nothing needs to change. So an idle group gets no command. */
+  /** Returns the hold to place for `request`, or undefined if nothing needs to change. So an idle group gets no command. */
   plan(request: HoldRequest, clockMs: number, partitions: Iterable<Partition>): Hold | undefined {
     const { id, step, topics } = request
     const old = this.#holds.get(id)
@@ -97,7 +104,10 @@ export class Holds {
       : { id, topics, sinceMs, compactableBeforeMs }
   }
 
-  /** A later `sinceMs` lets go of what was deleted so far. An earlier one is that of a delayed command, which changes nothing. */
+  /**
+   * Places or replaces a hold. A later `sinceMs` than the present one releases the records that were deleted so far. An earlier
+   * one belongs to a delayed command, which is ignored.
+   */
   place({ id, topics, sinceMs, compactableBeforeMs }: Hold, untilMs: number, changes: PendingChanges): void {
     const old = this.#holds.get(id)
     const peers = [...this.#holds.values()].filter((hold) => isLocal(hold) === isLocal({ untilMs }))
@@ -148,7 +158,7 @@ export class Holds {
     this.forget([name])
   }
 
-  /** The files of these partitions are removed, or leave the group. */
+  /** Forgets the kept records of partitions whose files are removed or leave the group. */
   forget(names: Iterable<PartitionName>): void {
     for (const name of names) {
       this.#held.delete(name)

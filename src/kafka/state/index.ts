@@ -13,11 +13,11 @@
  * - transaction: batches in several partitions, of which consumers of committed records see all or none. It has a number. Its
  *   coordinator decides its outcome; then each partition gets a marker, a batch that clients do not show.
  * - transactional producer: a producer with transactions. Its epoch grows, so that requests of the past are recognised.
- * - slot: a share of the ids of consumer groups and transactional producers. The group that has it is their coordinator.
+ * - slot: a hash bucket of consumer group ids and transactional ids. The partition group that owns it is their coordinator.
  * - staged offsets: offsets of a transaction that wait for its outcome at the coordinator of their consumer group.
- * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
+ * - delivery: the records of an etcd transaction. Group 0 has committed them, and they wait in its outbox for this group.
  * - settings: what the catalog said about a topic or a share group at its last change. A deleted topic has a tombstone.
- * - hold: keeps deleted records, and compaction behind, while a backup reads. It expires unless the backup renews it.
+ * - hold: keeps deleted records and delays compaction while a backup reads. It expires unless the backup renews it.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.
  *
  * Invariants

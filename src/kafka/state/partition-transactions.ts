@@ -11,17 +11,19 @@ export interface OpenTransaction {
 /**
  * The transactions of one partition.
  *
- * A batch names its transaction by its number. It is refused if that has ended here, so no batch that was on its way for a long
- * time gets into the next transaction, or opens one that nobody ends.
+ * A batch names its transaction by its number. The batch is refused if that transaction has ended in this partition. So a delayed
+ * batch cannot get into the next transaction, or open one that nobody ends.
  */
 export class PartitionTransactions {
-  /** By producer id, in the order of their first offsets. */
+  /** The open transactions by producer id, in the order of their first offsets. */
   readonly #open = new Map<number, OpenTransaction>()
-  /** The last transaction of each producer that has ended here, in the order of their ends. */
+  /** By producer id, the number of its last transaction that has ended here. The order is that in which they ended. */
   readonly #ended = new Map<number, number>()
-  /** Transactions of other producers have ended if their number is not larger. */
+  /**
+   * The largest number that was evicted from `#ended`. For a producer that is not in there, all numbers up to it count as ended.
+   */
   #forgotten = 0
-  /** The same for each slot, once numbers name one. */
+  /** Like `#forgotten`, by slot, for the transaction numbers that contain a slot. */
   #forgottenInSlots: Map<number, number> | undefined
   readonly #aborted = new AbortedTransactions()
 
@@ -47,12 +49,12 @@ export class PartitionTransactions {
     return this.#aborted.size
   }
 
-  /** In the order of their markers. */
+  /** Returns the aborted transactions in the order of their markers. */
   aborted(): Iterable<AbortedTransaction> {
     return this.#aborted.from(0)
   }
 
-  /** The transaction is open here, or can begin. */
+  /** Whether the transaction is open in this partition, or can still begin here. */
   accepts(producerId: number, transaction: number): boolean {
     const open = this.#open.get(producerId)
     if (open !== undefined) return open.number === transaction
@@ -71,7 +73,7 @@ export class PartitionTransactions {
     else this.#forgottenInSlots = (this.#forgottenInSlots ?? new Map()).set(slot, largest)
   }
 
-  /** A batch of the transaction was appended at `baseOffset`. */
+  /** Notes that a batch of the transaction was appended at `baseOffset`. */
   appended(producerId: number, transaction: number, baseOffset: number): void {
     this.#assertCurrent(producerId, transaction)
     if (!this.#open.has(producerId))
@@ -79,8 +81,8 @@ export class PartitionTransactions {
   }
 
   /**
-   * The marker of an accepted transaction was appended at `lastOffset`. Its producer is remembered until `countMax` others have
-   * ended one later.
+   * Notes that the marker of an accepted transaction was appended at `lastOffset`. The producer stays in `#ended` until
+   * `countMax` other producers have ended a transaction after it.
    */
   end({ producer, transaction, isCommitted }: Mark, lastOffset: number, countMax: number): void {
     const { id: producerId } = producer
@@ -100,7 +102,7 @@ export class PartitionTransactions {
     }
   }
 
-  /** The marker of a transaction that was aborted before its backup was appended. */
+  /** Adds an aborted transaction whose marker was restored from a backup. */
   restoreAborted(aborted: AbortedTransaction): void {
     this.#aborted.add(aborted)
   }
@@ -125,7 +127,7 @@ export class PartitionTransactions {
       .sort((left, right) => left.firstOffset - right.firstOffset)
   }
 
-  /** Records before `startOffset` were deleted. */
+  /** Forgets the aborted transactions whose marker is before `startOffset`, the new start of the partition. */
   trim(startOffset: number): void {
     this.#aborted.trim(startOffset)
   }

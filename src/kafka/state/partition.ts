@@ -29,7 +29,7 @@ export class Partition {
   readonly name: PartitionName
   startOffset = 0
   endOffset = 0
-  /** Only the last one changes. */
+  /** Only the last segment ever changes. */
   #segments: OpenSegment[] = []
   #segmentStartMs = 0
   #epochs: readonly EpochStart[] = []
@@ -82,7 +82,7 @@ export class Partition {
     this.producers = producers
   }
 
-  /** A restored partition may begin above 0. */
+  /** Sets the offset at which an empty partition begins. A restored partition may begin above 0. */
   begin(offset: number): void {
     assert(this.#segments.length === 0, 'a partition begins before its first batch')
     this.startOffset = offset
@@ -127,7 +127,7 @@ export class Partition {
     this.transactions?.trim(startOffset)
     const kept = this.#segments.findIndex(({ endOffset }) => endOffset > startOffset)
     const removed = this.#segments.splice(0, kept === -1 ? this.#segments.length : kept)
-    // The epoch of the first record that is left begins there.
+    // The epoch that contains the new start is cut, so that it begins at that offset.
     const later = this.#epochs.filter((epoch) => epoch.startOffset > startOffset)
     const current = this.#epochs[this.#epochs.length - later.length - 1]
     this.#epochs = current === undefined ? later : [{ epoch: current.epoch, startOffset }, ...later]

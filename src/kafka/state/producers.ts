@@ -16,12 +16,15 @@ import { errorCodes } from '../codec/index.ts'
  */
 const batchesKept = 5
 const expiryMs = 24 * 60 * 60 * 1_000
-/** Clients give up a batch after two or five minutes by default. A wall clock that jumps can take ten minutes off this. */
+/**
+ * A producer is active for this long after its last batch. Clients give up a batch after two or five minutes by default, and a
+ * wall clock that jumps can take ten minutes off this time.
+ */
 const activeMs = 20 * 60 * 1_000
-/** Total of all partitions, about. A producer needs up to 700 bytes. */
+/** The approximate limit of producers for all partitions together. A producer needs up to 700 bytes. */
 const producersMax = 1_000_000
 const perPartition = { min: 100, max: 10_000 } as const
-/** A snapshot encodes the producers of a partition in one turn. */
+/** The active producers of a partition are limited because a snapshot encodes them in one turn of the event loop. */
 const activePerPartitionMax = 50_000
 /** Sequence numbers continue with 0 after 2^31 - 1. */
 const sequenceCount = 2 ** 31
@@ -30,7 +33,7 @@ export interface Producer {
   readonly epoch: number
   /** The last accepted batches, oldest first. There is at least one. */
   readonly batches: readonly ProducerBatch[]
-  /** Group clock at the last of them. */
+  /** Group clock when the last batch was accepted. */
   readonly usedMs: number
 }
 
@@ -52,7 +55,10 @@ export type SequenceCheck =
   | { readonly kind: 'duplicate'; readonly baseOffset: number }
   | { readonly kind: 'refused'; readonly errorCode: number }
 
-/** An earlier attempt to send a batch is stored at `baseOffset`, or may be stored before the offset `end`. */
+/**
+ * What is known about an earlier attempt to send a batch: it is stored at `baseOffset`, or it may be stored before the offset
+ * `end`, by a producer that was forgotten.
+ */
 export type BatchTrace =
   Extract<SequenceCheck, { kind: 'duplicate' }> | { readonly kind: 'forgotten'; readonly end: number }
 
@@ -66,15 +72,18 @@ export function producersPerPartition(partitions: number): number {
   return Math.min(Math.max(Math.floor(producersMax / partitions), perPartition.min), perPartition.max)
 }
 
-/** How many active producers a partition may have if its group has `total`. It may always have `producersPerPartition`. */
+/**
+ * Returns the `producersMax` for an append in a group with `total` producers. With 0, a partition may still have
+ * `producersPerPartition`.
+ */
 export function producersMaxAt(total: number): number {
   return total < producersMax ? activePerPartitionMax : 0
 }
 
 export class Producers {
-  /** The one with the latest batch is last. */
+  /** The producers by id, in the order of their last batches. */
   readonly #byId = new Map<number, Producer>()
-  /** The largest id of those whose memory was freed, or -1. An unknown producer with a larger id never had a batch here. */
+  /** The largest id of the producers that were forgotten, or -1. An unknown producer with a larger id never had a batch here. */
   #forgotten = -1
 
   get forgotten(): number {
@@ -104,12 +113,15 @@ export class Producers {
     return same === undefined ? outOfOrder : { kind: 'duplicate', baseOffset: same.baseOffset }
   }
 
-  /** For a batch that is not proposed yet. Undefined if `check` will recognise it, should it be a retry. */
+  /**
+   * Returns what is known about an earlier attempt of a batch that is not proposed yet. Undefined if the leader need not look for
+   * one: should the batch be a retry, `check` will recognise it.
+   */
   traceOf(batch: SequencedBatch, clockMs: number, countMax: number): BatchTrace | undefined {
-    // Whoever was forgotten before its expiry has left at least so many later ones.
+    // A producer is evicted before it expires only if the partition has at least this many newer ones.
     if (this.#byId.size < perPartition.min) return undefined
     const check = this.check(batch, clockMs)
-    // Its producer may be forgotten before the batch is applied.
+    // In a full partition, the producer may be evicted before the batch is applied, and `check` would then miss the duplicate.
     if (check.kind === 'duplicate') return this.#byId.size >= countMax ? check : undefined
     // A forgotten producer that has returned is known without its earlier batches.
     const isDoubtful = check === outOfOrder || !this.#byId.has(batch.producerId)
@@ -130,7 +142,10 @@ export class Producers {
     return active < activeMax
   }
 
-  /** The batch was appended at `baseOffset`. At most `countMax` producers are kept, and with `keepsActive` all active ones. */
+  /**
+   * Notes that the batch was appended at `baseOffset`. At most `countMax` producers are kept, but with `keepsActive` no active
+   * one is evicted.
+   */
   accepted(
     batch: SequencedBatch,
     baseOffset: number,

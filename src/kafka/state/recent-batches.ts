@@ -7,13 +7,13 @@ interface RecentBatch {
   readonly bytes: Uint8Array
 }
 
-/** Memory that a batch needs besides its bytes, about. */
+/** The approximate memory that a batch needs besides its bytes. */
 const overheadBytes = 300
 const compactedAt = 64
 const slabBytesMax = 4 * 1024 * 1024
-/** The memory is at least this many slabs, and a slab has at least this many batches. */
+/** A slab takes at most this fraction (one in so many) of the memory, and a batch at most this fraction of a slab. */
 const slabShares = 4
-/** A dropped batch loses so much of its header that nobody can take it for a batch. */
+/** So many bytes of the header of a dropped batch are overwritten, so that nobody can take it for a batch. */
 const erasedBytes = 17
 
 /** Memory for several batches. It is used again when all of them are dropped. */
@@ -26,7 +26,7 @@ interface Slab {
 export interface RecentBatchesOptions {
   /** Memory for recent batches. */
   readonly recentBytesMax: number
-  /** Shared with other partition groups. Default: its own, half as many bytes as the recent batches. */
+  /** The pool of empty slabs, shared with other partition groups. Default: a pool of its own, of half of `recentBytesMax`. */
   readonly spareSlabs?: SpareSlabs | undefined
 }
 
@@ -43,7 +43,7 @@ export class SpareSlabs {
     this.#bytesMax = bytesMax
   }
 
-  /** The content is undefined. Spares of another size are from before a resize, and are dropped. */
+  /** Returns memory of `size` bytes with arbitrary content. Spares of another size are from before a resize, and are dropped. */
   take(size: number): Uint8Array {
     for (let spare = this.#spares.pop(); spare !== undefined; spare = this.#spares.pop()) {
       this.#bytes -= spare.length
@@ -64,7 +64,7 @@ export class SpareSlabs {
 /** The batches of one partition that are in memory: those at its end, without gaps. `RecentBatches` adds and drops them. */
 export class PartitionTail {
   #batches: RecentBatch[] = []
-  /** Place of the oldest batch. Earlier ones are dropped. */
+  /** The index of the oldest batch in `#batches`. Those before it are dropped. */
   #first = 0
 
   add(batch: RecentBatch): void {
@@ -116,7 +116,7 @@ export class PartitionTail {
     return this.#batches[this.#placeOf(offset)]?.bytes
   }
 
-  /** Place of the first batch that ends after `offset`. */
+  /** Returns the index of the first batch that ends after `offset`. */
   #placeOf(offset: number): number {
     let low = this.#first
     let high = this.#batches.length
@@ -160,7 +160,7 @@ export class RecentBatches {
     return this.#bytesMax
   }
 
-  /** Slabs of the old size end with their batches. */
+  /** Changes the bound. A slab of the old size stays until its batches are dropped. */
   resize(bytesMax: number): void {
     if (bytesMax === this.#bytesMax) return
     this.#bytesMax = bytesMax
@@ -174,7 +174,7 @@ export class RecentBatches {
     return this.#added
   }
 
-  /** Memory for the batch that is added next. */
+  /** Returns memory for the batch that is added next. */
   take(size: number): Uint8Array {
     if (size > this.#slabBytes / slabShares) return allocateMemory(size)
     let slab = this.#openSlab
@@ -198,7 +198,7 @@ export class RecentBatches {
     this.#spares.give(memory)
   }
 
-  /** The bytes of the batch are in memory from `take`. */
+  /** Adds a batch whose bytes are in memory that `take` returned. */
   add(batch: RecentBatch): void {
     const slab = this.#slabs.get(batch.bytes.buffer)
     if (slab !== undefined) slab.batches++
@@ -209,7 +209,7 @@ export class RecentBatches {
     this.#dropOldest()
   }
 
-  /** The first `added` batches are in the files. */
+  /** Notes that the first `added` batches are in the files, so they may be dropped. */
   durable(added: number): void {
     this.#durable = added
     this.#dropOldest()

@@ -30,9 +30,12 @@ import { SettingsRows } from './settings.ts'
 import { type DroppedRow, newHead, type SnapshotEncoder } from './snapshot.ts'
 import { Splits } from './splits.ts'
 
-/** Clients can send any 64-bit number as a timestamp. */
+/** Timestamps are clamped to this, because clients can send any 64-bit number. */
 const timestampMax = Number.MAX_SAFE_INTEGER - 1
-/** An append is on its way for seconds. This leaves time for a node that learns late that a topic was deleted. */
+/**
+ * A dropped partition is remembered for this long. An append is in flight for seconds only, but a node may learn late that a
+ * topic was deleted.
+ */
 const droppedKeptMs = 24 * 60 * 60 * 1_000
 /** The producers of a partition that never had any. */
 const noProducers = new Producers()
@@ -117,7 +120,7 @@ export function appendBatch(
     if (!producers.hasRoomFor(header.producerId, state.head.clockMs, activeMax))
       return refused(errorCodes.policyViolation, startOffset)
   }
-  // Every check stands above: a refused or duplicate batch must not even create its partition.
+  // All checks come before this line: a refused or duplicate batch must not even create its partition.
   const target = partition ?? createPartition(state, append.partition)
   const baseOffset = storeBatch(state, target, append, header, entry.term)
   if (isSequenced) {
@@ -145,7 +148,7 @@ export function appendMarker(
   if (known?.transactions?.accepts(producer.id, transaction) === false) return
   const partition = known ?? createPartition(state, mark.partition)
   const batch = writeMarker({ ...mark, producerId: producer.id, producerEpoch: producer.epoch }, timeMs)
-  // It belongs to the records before it, so it is in the same segment.
+  // A marker never begins a new segment: it belongs to the records before it.
   const append = { partition: mark.partition, batch, segmentBytesMax: Number.MAX_SAFE_INTEGER }
   const offset = storeBatch(state, partition, append, readBatchHeader(batch), term)
   partition.transactions ??= new PartitionTransactions()
@@ -153,7 +156,7 @@ export function appendMarker(
   appended.add(mark.partition)
 }
 
-/** Returns the end of the partition. */
+/** Stores the batches of a backup if they continue the partition. Returns the end offset of the partition. */
 export function restoreBatches(state: RecordState, command: RestoreCommand, { term }: Entry): number {
   const { partition: name, after, startOffset, segmentBytesMax } = command
   const known = state.partitions.get(name)
@@ -172,7 +175,8 @@ export function restoreBatches(state: RecordState, command: RestoreCommand, { te
   const aborted = new Map(command.aborted.map((each) => [each.lastOffset, each]))
   for (const { batch, header } of batches) {
     const { baseOffset, lastOffset, leaderEpoch } = header
-    // A consumer that has read the deleted topic knows its epochs. Those of another group may be above this one's term.
+    // The batch keeps its leader epoch, which a consumer of the deleted topic may know. But epochs must not fall, and those from
+    // another group may be above this group's term.
     const epoch = Math.max(Math.min(leaderEpoch, term), partition.epochs.at(-1)?.epoch ?? 0)
     const counted = { ...header, recordCount: lastOffset - baseOffset + 1 }
     storeBatch(state, partition, { partition: name, batch, segmentBytesMax }, counted, epoch)

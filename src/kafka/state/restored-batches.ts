@@ -11,12 +11,17 @@ import {
 import type { AbortedTransaction, PartitionName } from './contract.ts'
 import { slotOfNumber, slottedNumber } from './slots.ts'
 
-/** The transactions whose outcome was open at one moment. All others were complete: each partition had their marker. */
+/**
+ * The transactions whose outcome was open at the moment of a backup. All others were complete: each partition had their marker.
+ */
 export interface UndecidedTransactions {
   /** Transactions with a larger number had not begun. */
   readonly after: number
   readonly open: ReadonlySet<number>
-  /** For numbers that name a slot: those that began after this index had not begun. Undefined: none had. */
+  /**
+   * By slot, the log index after which its transactions had not begun. It applies to numbers that contain a slot. Undefined: no
+   * such transaction had begun.
+   */
   readonly afterInSlots?: readonly number[]
 }
 
@@ -26,11 +31,11 @@ export interface SavedPartition {
   readonly endOffset: number
   /** Before this offset, markers of committed transactions can be missing. None of these transactions is undecided. */
   readonly compactedEnd: number
-  /** In the order of their markers. */
+  /** The aborted transactions, in the order of their markers. */
   readonly aborted: readonly AbortedTransaction[]
 }
 
-/** An offset distance in a batch header is an int32. */
+/** A batch spans at most this many offsets, because the offset delta in its header is an int32. */
 const batchOffsetsMax = 2 ** 31 - 1
 
 /**
@@ -43,7 +48,7 @@ export class RestoredBatches {
   readonly #keepsNumbers: boolean
   /** The first batch of each transaction that has no marker yet, by producer id. */
   readonly #open = new Map<number, BatchHeader>()
-  /** By the offsets of their markers. */
+  /** The aborted transactions, by the offsets of their markers. */
   readonly #aborted: Map<number, AbortedTransaction>
   /** The last saved transaction of each producer that was aborted. */
   readonly #lastAborted: ReadonlyMap<number, AbortedTransaction>
@@ -51,8 +56,8 @@ export class RestoredBatches {
   #epoch: number | undefined
 
   /**
-   * A backup aborts a marker whose number the coordinator has not reached. So numbers are kept only in a new cluster, whose one
-   * coordinator continues those without a slot.
+   * Commit markers keep their transaction numbers only in a new cluster, whose one coordinator continues the numbers without a
+   * slot. Elsewhere they get 0, because the next backup would abort a marker whose number the coordinator has not reached.
    */
   constructor(
     saved: SavedPartition,
@@ -66,18 +71,21 @@ export class RestoredBatches {
     this.#lastAborted = new Map(saved.aborted.map((each) => [each.producerId, each]))
   }
 
-  /** By the offsets of their markers. It has that of each marker that was returned. */
+  /** The aborted transactions by the offsets of their markers, including those of all abort markers that were returned so far. */
   get aborted(): ReadonlyMap<number, AbortedTransaction> {
     return this.#aborted
   }
 
-  /** Batches come in the order of their offsets. Error: `data-damaged` if they do not. */
+  /**
+   * Returns the restored batches for the next saved batch. Error: `data-damaged` if batches are not in the order of their
+   * offsets.
+   */
   add(batch: Uint8Array): readonly Uint8Array[] {
     const { name, startOffset, endOffset } = this.#saved
     const header = readBatchHeader(batch)
     const { baseOffset, lastOffset, leaderEpoch } = header
     if (lastOffset < startOffset) return []
-    // If compaction has removed the first batches, the partition still begins before: a consumer may be there.
+    // The partition keeps its start even if compaction has removed its first batches, because a consumer may be at that offset.
     const nextOffset = this.#nextOffset ?? Math.min(baseOffset, startOffset)
     if (baseOffset < nextOffset || lastOffset < baseOffset || lastOffset >= endOffset) {
       const text = `${name} has a batch with the offsets ${baseOffset} to ${lastOffset} after ${nextOffset - 1}`
@@ -89,7 +97,9 @@ export class RestoredBatches {
     return [...filled, header.isControl ? this.#markerFor(batch, header) : this.#recordsFor(batch, header)]
   }
 
-  /** Ends the transactions that are open. Called once, after the last batch. */
+  /**
+   * Returns the batches that fill the partition to its end and abort its open transactions. Call it once, after the last batch.
+   */
   finish(): readonly Uint8Array[] {
     const { startOffset, endOffset } = this.#saved
     const epoch = this.#epoch ?? 0
@@ -105,8 +115,8 @@ export class RestoredBatches {
   }
 
   /**
-   * The restored partition does not count as compacted. Its next restore would abort a committed batch that no marker of its
-   * producer follows, so that batch leaves its transaction.
+   * Returns the restored form of a batch of records. A committed batch in the compacted range loses its transactional flag: its
+   * marker may be gone, and the restored partition does not count as compacted, so its next restore would abort the batch.
    */
   #recordsFor(batch: Uint8Array, header: BatchHeader): Uint8Array {
     const { baseOffset, producerId, isTransactional } = header
@@ -119,7 +129,10 @@ export class RestoredBatches {
     return batch
   }
 
-  /** Some partitions may lack the end of a transaction that was committed after the moment of the backup. So it is aborted. */
+  /**
+   * Returns the restored form of a marker. A commit after the moment of the backup becomes an abort, because other partitions may
+   * lack the end of that transaction.
+   */
   #markerFor(batch: Uint8Array, { baseOffset, leaderEpoch, baseTimestamp }: BatchHeader): Uint8Array {
     const marker = readMarker(batch)
     if (marker === undefined) return batch
@@ -139,7 +152,7 @@ export class RestoredBatches {
   }
 }
 
-/** Compaction has left gaps. Only files of compacted segments may have them, so empty batches take their place. */
+/** Returns empty batches that fill a gap which compaction has left. Only the files of compacted segments may have gaps. */
 function emptyBatches(first: number, end: number, epoch: number): Uint8Array[] {
   const batches: Uint8Array[] = []
   for (let offset = first; offset < end; offset += batchOffsetsMax)

@@ -8,9 +8,9 @@ import { RestoredBatches, type SavedPartition, type UndecidedTransactions } from
 import { newHead, SnapshotEncoder } from './snapshot.ts'
 
 export interface RestoredHead {
-  /** Last entry of the log that the state has. */
+  /** The index of the last log entry that the state includes. */
   readonly index: number
-  /** Larger than all leader epochs in the batches. */
+  /** The Raft term, which is larger than all leader epochs in the batches. */
   readonly term: number
   readonly digest: number
   readonly nextProducerId: number
@@ -26,7 +26,7 @@ export class RestoredLog {
   readonly #partitions: RestoredPartition[] = []
   readonly #groups = new ConsumerGroups(() => undefined)
 
-  /** `segmentBytesMax` is the size of its segments. Its batches must be added before `chunks` is called. */
+  /** Adds a partition with segments of at most `segmentBytesMax`. Its batches must be added before `chunks` is called. */
   addPartition(
     saved: SavedPartition,
     undecided: UndecidedTransactions,
@@ -75,17 +75,20 @@ export class RestoredPartition {
     this.#partition.begin(saved.startOffset)
   }
 
-  /** Errors: those of `RestoredBatches.add`. */
+  /** Adds the next saved batch, and returns what to append to the files. Errors: those of `RestoredBatches.add`. */
   add(batch: Uint8Array): readonly SegmentAppend[] {
     return this.#batches.add(batch).map((each) => this.#store(each))
   }
 
-  /** Called once, after the last batch. */
+  /** Returns the last appends to the files. Call it once, after the last batch. */
   finish(): readonly SegmentAppend[] {
     return this.#batches.finish().map((each) => this.#store(each))
   }
 
-  /** `partitions` is the number of all partitions, `lastTransaction` the largest number that a transaction can have had. */
+  /**
+   * Returns the finished partition. `partitions` is the number of all partitions, `lastTransaction` the largest number that a
+   * transaction can have had.
+   */
   state(partitions: number, lastTransaction: number): Partition {
     const partition = this.#partition
     const countMax = producersPerPartition(partitions)

@@ -14,7 +14,7 @@ export const endedSettingsMax = 10_000
 /** What the catalog says about topics and share groups, as of their last change. Rows never change: a write replaces the row. */
 export class SettingsRows {
   readonly #rows = new Map<string, SettingsRow>()
-  /** The rows that only outvote an older catalog: tombstones, and share groups without settings. */
+  /** The rows whose only use is to override an outdated copy of the catalog: tombstones, and share groups without settings. */
   readonly #ended = new Set<SettingsRow>()
 
   get all(): ReadonlyMap<string, SettingsRow> {
@@ -28,7 +28,7 @@ export class SettingsRows {
     return row !== undefined && row.configuration === undefined
   }
 
-  /** `beforeRemoval` is called before a row is deleted or replaced. */
+  /** Applies a `configure` command. `beforeRemoval` is called before a row is deleted or replaced. */
   configure(
     { name, version, configuration, replaces }: ConfigureCommand,
     stamp: Pick<SettingsRow, 'index' | 'snapshot'>,

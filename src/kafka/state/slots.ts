@@ -3,7 +3,7 @@ import { crc32c, utf8Encode } from '../../base/util/index.ts'
 /** Ids of consumer groups and transactional ids hash to this many slots. It is a part of the format. */
 export const slotCount = 64
 
-/** Numbers from here on name the slot of their transaction. */
+/** A transaction number that is at least this contains the slot of its transaction. */
 const slottedNumberMin = 2 ** 52
 
 export function slotOf(id: string): number {
@@ -18,7 +18,7 @@ export function slottedNumber(slot: number, index: number): number {
   return slottedNumberMin + index * slotCount + slot
 }
 
-/** Undefined: the transaction began while one group had all slots. */
+/** Returns the slot in a transaction number. Undefined if the transaction began while one group had all slots. */
 export function slotOfNumber(transaction: number): number | undefined {
   return transaction < slottedNumberMin ? undefined : transaction % slotCount
 }

@@ -60,7 +60,7 @@ const itemKind = {
   held: 14,
 } as const
 
-// The values for a partition that never had any.
+// These empty values are encoded for a partition that never had producers or transactions.
 const noProducers = new Producers()
 const noTransactions = new PartitionTransactions()
 

@@ -10,8 +10,8 @@ export interface AppliedSplit {
 }
 
 /**
- * The partitions that a group has given away. It remembers them for ever, because a partition without a state counts as empty,
- * and a late command would begin it again.
+ * The partitions that a group has given away. The group remembers them for ever, because a partition without a state counts as
+ * empty, and a late command would begin it again.
  */
 export class Splits {
   readonly #rows = new Map<number, SplitRow>()
@@ -23,14 +23,19 @@ export class Splits {
     return this.#rows
   }
 
-  /** A split that is being applied has the rows of its child. */
+  /**
+   * Adds a split. `childRows` is the state of the child while the command is applied, and undefined for a split from a snapshot.
+   */
   add(row: SplitRow, childRows?: readonly Row[]): void {
     if (childRows !== undefined) this.#last = { child: row.child, rows: childRows }
     this.#rows.set(row.child, row)
     for (const name of row.partitions) this.#givenAway.add(name)
   }
 
-  /** The child continues the log index, the digest, the group clock and the deliveries in its parent's `head`. */
+  /**
+   * Returns the split of the last command, once. The child starts with the digest, the group clock and the last delivery of its
+   * parent's `head`.
+   */
   take(head: SnapshotHead, changes: PendingChanges): AppliedSplit | undefined {
     if (this.#last === undefined) return undefined
     const { child, rows } = this.#last
@@ -47,7 +52,10 @@ export class Splits {
     return this.#givenAway.size > 0 && this.#givenAway.has(name)
   }
 
-  /** Whether the command must have no effect as a whole. An append is refused by partition, and a drop also concerns offsets. */
+  /**
+   * Whether the whole command is refused because it names a partition that was given away. An `append` is refused per partition
+   * instead, and a `drop` still has to delete committed offsets.
+   */
   refuses(command: EventCommand): boolean {
     if (this.#givenAway.size === 0) return false
     const isGone = ({ partition }: { readonly partition: PartitionName }): boolean =>
@@ -75,7 +83,7 @@ export function takeRows<T>(rows: Map<PartitionName, T>, names: ReadonlySet<Part
   return taken.map(([, row]) => row)
 }
 
-/** The first snapshot of a child. `rows` belong to no other state. */
+/** Yields the first snapshot of a child. It resets the snapshot numbers of `rows`, so no other state may share them. */
 function* childChunks(head: SnapshotHead, rows: readonly Row[]): Generator<Uint8Array, void, void> {
   for (const row of rows) row.snapshot = 0
   const encoder = new SnapshotEncoder(1, head, rows.values())

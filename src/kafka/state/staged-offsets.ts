@@ -6,7 +6,7 @@ export interface StagedRow {
   readonly group: string
   readonly transactionalId: string
   readonly transaction: number
-  /** Undefined: the transaction has ended. */
+  /** The staged offsets. Undefined once the transaction has ended: the row is then a tombstone. */
   readonly offsets: ReadonlyMap<PartitionName, CommittedOffset> | undefined
   /** Group clock at its last change. */
   readonly usedMs: number
@@ -17,7 +17,7 @@ export interface StagedRow {
 type Staging = Pick<StagedRow, 'group' | 'transactionalId' | 'transaction'>
 type Stamp = Pick<StagedRow, 'usedMs' | 'snapshot'>
 
-/** Offsets are on their way for seconds, and only within one term. */
+/** A tombstone is kept for this long. That suffices, because offsets are in flight for seconds, and only within one term. */
 const endedKeptMs = 60 * 60 * 1_000
 
 /**
@@ -42,7 +42,7 @@ export class StagedOffsets {
     for (const { offsets } of this.#rows.get(group)?.values() ?? []) yield* offsets?.keys() ?? []
   }
 
-  /** Returns false if the transaction has ended here. */
+  /** Adds offsets to a transaction. Returns false if the transaction has already ended here. */
   stage(staging: Staging, added: Iterable<CommittedOffset>, stamp: Stamp): boolean {
     const { group, transactionalId, transaction } = staging
     if (this.#hasEnded(staging)) return false

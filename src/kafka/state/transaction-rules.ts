@@ -17,8 +17,8 @@ import type { CommittedOffset, PartitionName, ProducerEpoch, TransactionCommand 
 export interface TransactionalProducer {
   readonly producer: ProducerEpoch
   /**
-   * The id and the epoch that the client had before its last request that gave it a new epoch. Undefined: nothing, or that was
-   * another client.
+   * The id and the epoch that the client had before its last request that gave it a new epoch. Undefined if it had none, or if
+   * the epoch was not raised at this client's request.
    */
   readonly previous: ProducerEpoch | undefined
   readonly timeoutMs: number
@@ -27,16 +27,16 @@ export interface TransactionalProducer {
 }
 
 export interface Transaction {
-  /** Grows from one transaction to the next, also of different producers with the same slot. */
+  /** The number grows from one transaction to the next, also across different producers with the same slot. */
   readonly number: number
   readonly phase: TransactionPhase
   /** Wall clock of the coordinator when it began. */
   readonly startMs: number
-  /** For the markers. Its epoch is that of the batches or the next one. */
+  /** The id and the epoch that the markers carry. The epoch is that of the batches, or the next one. */
   readonly producer: ProducerEpoch
-  /** With the number of the partition group of each. Empty after the end. */
+  /** The partitions of the transaction, each with the number of its partition group. Empty once it is complete. */
   readonly partitions: ReadonlyMap<PartitionName, number>
-  /** By consumer group. Empty after the end. */
+  /** The offsets of the transaction, by consumer group. Empty once it is complete. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<PartitionName, CommittedOffset>>
 }
 
@@ -108,7 +108,7 @@ export function changeTransaction(
   }
 }
 
-/** The phases that can follow one in which the transaction is unfinished. */
+/** For each phase of an unfinished transaction, the phases that may follow. */
 const nextPhases: Partial<Record<TransactionPhase, readonly TransactionPhase[]>> = {
   open: ['open', 'committing', 'aborting'],
   committing: ['committed'],
@@ -149,7 +149,7 @@ function initProducer(
   if (isEnding(before.transaction)) return refused(errorCodes.concurrentTransactions)
   const isLate = isRetry && known !== undefined
   if (before.transaction?.phase === 'open') {
-    // The client has used its new epoch since it sent this.
+    // This is a delayed request: the client has since begun a transaction with its new epoch.
     if (isLate) return refused(errorCodes.producerFenced)
     // The client retries its request, and gets its epoch when the markers are written.
     const next = { ...expire(before, before.transaction, moment), previous: known }
@@ -190,7 +190,7 @@ function end(
   if (hasNewEpoch) {
     if (isEnding(transaction)) return refused(errorCodes.concurrentTransactions)
     if (isCommitted) return refused(errorCodes.invalidTxnState)
-    // Nothing has arrived yet, but something can be on its way. The new epoch excludes it.
+    // No transaction is open, but a request that begins one may be in flight. The new epoch fences it.
     const empty: Transaction = { ...newTransaction(producer, moment), phase: 'aborted' }
     return changed({
       ...before,

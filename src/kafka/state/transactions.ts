@@ -12,9 +12,9 @@ import {
 /** Unused producers expire after this time: Kafka's default. */
 const expiryMs = 7 * 24 * 60 * 60 * 1_000
 
-/** Above this number, the least recently used ones expire earlier. */
+/** Above this number of producers, the least recently used ones expire early. */
 const defaultCountMax = 50_000
-/** They expire together, because the search for them takes a few milliseconds. */
+/** This share of the limit expires at once, because the search for the oldest producers takes a few milliseconds. */
 const surplusShare = 1 / 10
 
 /** A transactional producer in the state of its coordinator. */
@@ -41,7 +41,7 @@ export class Transactions {
     this.#countMax = countMax
   }
 
-  /** Rows that are added meanwhile may be among them, removed ones are not. */
+  /** Returns all rows. Rows that are added during the iteration may be among them, removed ones are not. */
   rows(): IterableIterator<TransactionRow> {
     return this.#rows.values()
   }
@@ -62,7 +62,10 @@ export class Transactions {
     return pending
   }
 
-  /** `committed` is the transaction that this command completes, if its offsets are now to be committed. */
+  /**
+   * Applies a command. In the result, `committed` is the transaction whose offsets the caller must commit, if any, and
+   * `hasUsedId` says that `moment.freeProducerId` is used up.
+   */
   apply(
     command: TransactionCommand,
     moment: Moment,
@@ -115,8 +118,9 @@ export class Transactions {
   }
 
   /**
-   * Returns false if there are too many unfinished transactions; the client then tries again. Depends only on the rows and not on
-   * their order, which differs between replicas after a snapshot.
+   * Makes room for a new producer by evicting the least recently used ones. Returns false if too many have unfinished
+   * transactions; the client then tries again. The choice does not depend on the order of the rows, which differs between
+   * replicas after a snapshot.
    */
   #makeRoom(): boolean {
     const surplus = Math.ceil(this.#countMax * surplusShare)
