@@ -14,13 +14,13 @@ export interface OwnSlots {
 }
 
 /** The reply of a shard, and the end of the shard's slots when it replied. */
-export interface Answer {
+export interface ShardReply {
   readonly reply: Reply
   readonly end: number
 }
 
 /** Runs a request on the shard of a slot, wherever that is by now. */
-type Ask = (slot: number, request: Request) => Promise<Answer>
+type Ask = (slot: number, request: Request) => Promise<ShardReply>
 
 const scannedCountMax = 256
 /** The count of possible scan numbers. A cursor packs one with two numbers below `slotCount`, and must be a safe integer. */

@@ -81,8 +81,8 @@ export class ShardMap {
     // `filter` visits every group, unlike `some`, so that the timeouts of all elections start now.
     while (groups().filter((group) => this.#isElecting(group)).length > 0 && time.monotonicMs() < endMs)
       await sleep(time, pollMs)
-    const needsStandIn = (group: number): boolean => !endpoints.all.has(this.leaderOf(group) ?? noNode)
-    if (groups().some(needsStandIn)) await endpoints.askOthers()
+    const lacksLeaderAddress = (group: number): boolean => !endpoints.all.has(this.leaderOf(group) ?? noNode)
+    if (groups().some(lacksLeaderAddress)) await endpoints.askOthers()
   }
 
   #isElecting(group: number): boolean {

@@ -18,7 +18,7 @@ import {
 } from '../../redis/server/index.ts'
 import type { SlotTable } from '../../redis/slots/index.ts'
 import { slotCount } from '../../redis/structures/index.ts'
-import { type Answer, type OwnSlots, runOnOwnSlots } from './own-slots.ts'
+import { type OwnSlots, runOnOwnSlots, type ShardReply } from './own-slots.ts'
 
 /** What a `ShardedStore` needs to reach the shards. */
 export interface ShardRoutes extends OwnSlots {
@@ -128,7 +128,7 @@ export class ShardedStore implements ConsistentStore {
 
   async #executeKeyless(batch: Batch, form: Form): Promise<readonly Reply[]> {
     const request = batch.isTransaction ? undefined : batch
-    const ask = (slot: number, one: Request): Promise<Answer> => this.#ask(slot, one, 'structured')
+    const ask = (slot: number, one: Request): Promise<ShardReply> => this.#ask(slot, one, 'structured')
     if (request !== undefined && spansShards(request)) {
       if (!this.#client.reachesAllSlots) await this.#routes.learnPrimaries()
       return [await runOnOwnSlots(request, this.#coveredSlots(), ask)]
@@ -143,7 +143,7 @@ export class ShardedStore implements ConsistentStore {
     return { scanned, random, ownRanges: () => [{ first: 0, end: slotCount }] }
   }
 
-  async #ask(slot: number, batch: Batch, form: Form): Promise<Answer> {
+  async #ask(slot: number, batch: Batch, form: Form): Promise<ShardReply> {
     for (;;) {
       const { group, end } = (this.#routes.table as SlotTable).at(slot)
       const [reply] = await executeOn(this.#storeOn(group), [batch], form)
