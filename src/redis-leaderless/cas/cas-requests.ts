@@ -111,9 +111,9 @@ export class CasRequests {
 
   #judge(batch: Batch, trial: Trial, run: DryRun, isWatched: boolean): Verdict {
     const keys = batch.requests.flatMap(keysOf)
-    const { hasClaimed, hasRead, hasWritten, hasStrayed, mergeRefusal } = trial
+    const { hasClaimed, hasRead, hasWritten, hasUsedUnnamedKey, mergeRefusal } = trial
     const slot = commonSlot(keys)
-    const fitsPaxos = typeof slot === 'number' && !hasStrayed
+    const fitsPaxos = typeof slot === 'number' && !hasUsedUnnamedKey
     if (hasClaimed && slot !== 'none' && (fitsPaxos || mergeRefusal === undefined))
       return { kind: 'needsMajority' }
     if (mergeRefusal !== undefined) {
@@ -211,11 +211,11 @@ function runOnScratch(
   executor: Runner,
   { keyspace, named, isOptional }: { keyspace: Keyspace; named: ReadonlySet<string>; isOptional: boolean },
 ): DryRun | undefined {
-  let hasStrayed = false
+  let hasUsedUnnamedKey = false
   const database: Database = {
     start: ({ keys, args }) => {
       if (keys?.every((key) => named.has(key))) return execute(keyspace, args)
-      hasStrayed = true
+      hasUsedUnnamedKey = true
       return unnamedKey
     },
     atOnce: (run) => keyspace.journal.transact(run),
@@ -224,7 +224,7 @@ function runOnScratch(
   try {
     return database.atOnce(() => {
       const run = executor.dryRun(batch, database)
-      if (hasStrayed) throw undo
+      if (hasUsedUnnamedKey) throw undo
       return run
     })
   } catch (error) {

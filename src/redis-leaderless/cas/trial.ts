@@ -12,7 +12,7 @@ export class Trial implements Database {
   /** True if the script has set a string after it has tested a key, as a lock does. */
   hasClaimed = false
   /** True if the script has used a key that the request does not name. */
-  hasStrayed = false
+  hasUsedUnnamedKey = false
   /** The error with which a write to a list or stream was refused, if any. */
   mergeRefusal: Reply | undefined
   readonly #database: Database
@@ -49,7 +49,7 @@ export class Trial implements Database {
     const isStatus = typeof reply === 'object' && reply !== null && 'status' in reply
     this.hasWritten ||= access === 'write'
     this.hasRead ||= access !== 'write' || !isStatus || request.isConditional
-    this.hasStrayed ||= request.keys?.every((key) => this.#named.has(key)) !== true
+    this.hasUsedUnnamedKey ||= request.keys?.every((key) => this.#named.has(key)) !== true
     this.hasClaimed ||= this.#isClaim(step)
     this.#hasTested ||= step === 'get' || step === 'exists'
     this.#hasFoundFree ||= step === 'exists' && reply === 0
@@ -62,7 +62,7 @@ export class Trial implements Database {
    */
   #isClaim(step: LockStep | undefined): boolean {
     if (step === 'set') return this.#hasTested
-    if (step === 'setWithTtl') return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
+    if (step === 'setWithTtl') return this.#hasFoundFree && this.#named.size === 1 && !this.hasUsedUnnamedKey
     return step === 'conditional'
   }
 }
