@@ -17,7 +17,7 @@
  *
  * A slow worker is not raced by a second copy of its task, which would need state of its own. It gives its tasks away (`pace`).
  *
- * Files in reading order: `contract`, `request`, `earlier-starts`, `journal`, `ranges`, `transfers`, `steps`, `turn`,
+ * Files in reading order: `contract`, `request`, `earlier-starts`, `journal`, `ranges`, `transfers`, `steps`, `election`,
  * `pace`, `job`.
  *
  * Sources: Dean and Ghemawat, "MapReduce", 2004, for stragglers and for output that appears at once; KIP-98.

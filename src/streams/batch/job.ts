@@ -3,12 +3,12 @@ import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { describeGroup, type KafkaClient, type TopicPartition } from '../../kafka/client/index.ts'
 import { type Bounds, isPassing, isSame, ProgramWorker, type TaskStatus } from '../worker/index.ts'
 import type { BatchProgress, BatchResult, JobSettings, OffsetRange } from './contract.ts'
+import { Election } from './election.ts'
 import { hasEnded, type Run } from './journal.ts'
 import { Pace, type Share } from './pace.ts'
 import { checkTopicIds, timeFilter, wholeTopics } from './ranges.ts'
 import { invalid, type Request } from './request.ts'
 import { Steps } from './steps.ts'
-import { Turn } from './turn.ts'
 
 const pollMs = 250
 const retryMs = 1_000
@@ -110,7 +110,7 @@ class Participant {
   readonly #client: KafkaClient
   readonly #run: Run
   /** This worker's part in the election. Undefined while it has left the job to faster workers. */
-  #turn: Turn | undefined
+  #election: Election | undefined
   #working:
     | { readonly worker: ProgramWorker; readonly ranges: readonly OffsetRange[]; readonly pace: Pace }
     | undefined
@@ -155,17 +155,17 @@ class Participant {
     await steps.journal.read('stable')
     if (hasEnded(run)) return
     if (this.#failure !== undefined) throw this.#failure.error
-    if (this.#turn?.failure !== undefined && !canRetry(this.#turn.failure)) throw this.#turn.failure
+    if (this.#election?.failure !== undefined && !canRetry(this.#election.failure)) throw this.#election.failure
     if (run.last.kind === 'opened') {
       this.#report('preparing', [])
-      if (this.#turn?.isMine) return await steps.prepare(run)
+      if (this.#election?.isElected) return await steps.prepare(run)
     } else {
       this.#working ??= await this.#startWorker()
       const { tasks } = await this.#working.worker.status()
       const isFinished = tasks.every((task) => task.isFinished)
       this.#report(isFinished ? 'publishing' : 'running', tasks)
-      if (isFinished && this.#turn?.isMine) return await steps.publish(run)
-      if (this.#turn === undefined) await this.#returnIfAlone()
+      if (isFinished && this.#election?.isElected) return await steps.publish(run)
+      if (this.#election === undefined) await this.#returnIfAlone()
       else if (!isFinished && (await this.#isStraggler(tasks))) await this.#standAside()
     }
     await sleep(this.#client.time, pollMs)
@@ -219,7 +219,7 @@ class Participant {
   }
 
   async #returnIfAlone(): Promise<void> {
-    const group = await describeGroup(this.#client, this.#steps.turnGroupOf(this.#run))
+    const group = await describeGroup(this.#client, this.#steps.electionGroupOf(this.#run))
     if ((group?.members.length ?? 0) > 0) return
     await this.#steps.journal.read('stable')
     if (hasEnded(this.#run)) return
@@ -229,17 +229,17 @@ class Participant {
 
   #takePart(): void {
     const { journal } = this.#steps
-    this.#turn = new Turn(
+    this.#election = new Election(
       this.#client,
-      this.#steps.turnGroupOf(this.#run),
+      this.#steps.electionGroupOf(this.#run),
       journal.topic,
       this.#settings.sessionMs,
     )
   }
 
   async #leave(): Promise<void> {
-    await Promise.all([this.#turn?.leave(), this.#working?.worker.stop()])
-    this.#turn = undefined
+    await Promise.all([this.#election?.leave(), this.#working?.worker.stop()])
+    this.#election = undefined
   }
 
   #report(phase: BatchProgress['phase'], tasks: readonly TaskStatus[]): void {

@@ -58,7 +58,7 @@ export class Steps {
     return this.#inOrderOf(run, this.#settings.planOf(this.nameOf(run)))
   }
 
-  turnGroupOf(run: Run): string {
+  electionGroupOf(run: Run): string {
     return `${this.nameOf(run)}.turn`
   }
 
@@ -179,7 +179,7 @@ export class Steps {
       }
       // The groups go first: workers leave them when they see the end, and should not lose their topics before.
       for (const step of [
-        () => Promise.all([name, this.turnGroupOf(run)].map((group) => this.#removeGroup(group))),
+        () => Promise.all([name, this.electionGroupOf(run)].map((group) => this.#removeGroup(group))),
         removeTopics,
         () => removeStores(name),
       ])
@@ -257,7 +257,7 @@ export class Steps {
     const client = this.#reading.client.fork()
     const producer = new TransactionalProducer({
       client,
-      id: this.turnGroupOf(run),
+      id: this.electionGroupOf(run),
       isShared: true,
       transactionMs: limitMs,
     })

@@ -9,8 +9,8 @@ const retryMs = 1_000
  * assigned its only partition, and it stays elected for as long as it lives. This only saves work: if two workers believe that
  * they are elected, one fences the other.
  */
-export class Turn {
-  isMine = false
+export class Election {
+  isElected = false
   /** Why the last join has failed. */
   failure: unknown
   readonly #client: KafkaClient
@@ -24,7 +24,7 @@ export class Turn {
       assignor: {
         name: 'quorate-turn',
         refusal: `other clients use the group ${group}`,
-        userData: () => Uint8Array.of(Number(this.isMine)),
+        userData: () => Uint8Array.of(Number(this.isElected)),
         assign: (members) => {
           const [chosen] = [...members].find(([, [isHolder]]) => isHolder === 1) ?? [...members][0] ?? []
           return new Map(
@@ -41,7 +41,7 @@ export class Turn {
 
   /** Never rejects. */
   async leave(): Promise<void> {
-    this.isMine = false
+    this.isElected = false
     await this.#member.leave().catch(() => undefined)
     this.#client.close()
   }
@@ -50,11 +50,11 @@ export class Turn {
     while (!this.#client.isClosed) {
       try {
         const { partitions, ended } = await this.#member.join()
-        this.isMine = partitions.length > 0
+        this.isElected = partitions.length > 0
         this.failure = undefined
         await ended
       } catch (error) {
-        this.isMine = false
+        this.isElected = false
         this.failure = error
         await sleep(this.#client.time, retryMs)
       }
