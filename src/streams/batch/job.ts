@@ -1,7 +1,7 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { describeGroup, type KafkaClient, type TopicPartition } from '../../kafka/client/index.ts'
-import { type Bounds, isPassing, isSame, ProgramWorker, type TaskStatus } from '../worker/index.ts'
+import { type Bounds, isTransient, isSame, ProgramWorker, type TaskStatus } from '../worker/index.ts'
 import type { BatchProgress, BatchResult, JobSettings, OffsetRange } from './contract.ts'
 import { Election } from './election.ts'
 import { hasEnded, type Run } from './journal.ts'
@@ -269,5 +269,5 @@ class Participant {
 
 /** Whether a step may be repeated after this error. `session-expired` only means that another worker has fenced this one. */
 function canRetry(error: unknown): boolean {
-  return isPassing(error) || isQuorateError(error, 'session-expired')
+  return isTransient(error) || isQuorateError(error, 'session-expired')
 }

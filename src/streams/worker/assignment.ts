@@ -18,7 +18,7 @@ export interface Share {
   readonly leaving: string[]
 }
 
-interface Seat {
+interface WorkerTasks {
   readonly running: ReadonlySet<string>
   readonly stored: ReadonlySet<string>
   readonly assigned: string[]
@@ -66,37 +66,37 @@ export function assignTasks(
   stages: readonly (readonly string[])[],
   workers: ReadonlyMap<string, Holdings>,
 ): ReadonlyMap<string, readonly string[]> {
-  const seats = new Map<string, Seat>()
+  const members = new Map<string, WorkerTasks>()
   for (const [id, { running, stored }] of [...workers].sort(([left], [right]) => (left < right ? -1 : 1)))
-    seats.set(id, { running: new Set(running), stored: new Set(stored), assigned: [] })
-  for (const tasks of stages) assignStage(tasks, [...seats.values()])
-  return new Map([...seats].map(([id, { assigned }]) => [id, assigned]))
+    members.set(id, { running: new Set(running), stored: new Set(stored), assigned: [] })
+  for (const tasks of stages) assignStage(tasks, [...members.values()])
+  return new Map([...members].map(([id, { assigned }]) => [id, assigned]))
 }
 
-function assignStage(tasks: readonly string[], seats: readonly Seat[]): void {
-  const share = Math.floor(tasks.length / seats.length)
+function assignStage(tasks: readonly string[], members: readonly WorkerTasks[]): void {
+  const share = Math.floor(tasks.length / members.length)
   const hasSpare = (held: ReadonlySet<string>): number =>
     Number(tasks.filter((task) => held.has(task)).length > share)
   // The first workers in this order get one task more than the others.
-  const places = seats
-    .map((seat) => ({ seat, room: share, claim: 2 * hasSpare(seat.running) + hasSpare(seat.stored) }))
-    .sort((left, right) => left.seat.assigned.length - right.seat.assigned.length || right.claim - left.claim)
-  for (const place of places.slice(0, tasks.length % seats.length)) place.room++
+  const places = members
+    .map((member) => ({ member, room: share, claim: 2 * hasSpare(member.running) + hasSpare(member.stored) }))
+    .sort((left, right) => left.member.assigned.length - right.member.assigned.length || right.claim - left.claim)
+  for (const place of places.slice(0, tasks.length % members.length)) place.room++
   const left = new Set(tasks)
-  const deal = (isWanted: (seat: Seat, task: string) => boolean): void => {
+  const deal = (isWanted: (member: WorkerTasks, task: string) => boolean): void => {
     for (const task of left) {
-      const place = places.find(({ seat, room }) => room > 0 && isWanted(seat, task))
+      const place = places.find(({ member, room }) => room > 0 && isWanted(member, task))
       if (place === undefined) continue
       place.room--
-      place.seat.assigned.push(task)
+      place.member.assigned.push(task)
       left.delete(task)
     }
   }
   // A worker that has to give up tasks gives up those of which another one has state.
-  const isStoredElsewhere = (own: Seat, task: string): boolean =>
-    seats.some((seat) => seat !== own && seat.stored.has(task))
-  deal((seat, task) => seat.running.has(task) && !isStoredElsewhere(seat, task))
-  deal((seat, task) => seat.running.has(task))
-  deal((seat, task) => seat.stored.has(task))
+  const isStoredElsewhere = (own: WorkerTasks, task: string): boolean =>
+    members.some((member) => member !== own && member.stored.has(task))
+  deal((member, task) => member.running.has(task) && !isStoredElsewhere(member, task))
+  deal((member, task) => member.running.has(task))
+  deal((member, task) => member.stored.has(task))
   deal(() => true)
 }

@@ -21,7 +21,7 @@ import { queryTopics } from './ownership.ts'
 import type { Processing, WorkerParts } from './processing.ts'
 
 /** The response to a query: the row as its task has stored it, or undefined if there is none. */
-interface Answer {
+interface QueryResponse {
   readonly text: string | undefined
 }
 
@@ -29,8 +29,8 @@ interface Answer {
  * A request is repeated after this time, because the task's owner may not have been listening yet. The wait grows, because it may
  * also be busy.
  */
-const askAgainMs = 500
-const questions: BackoffPolicy = { firstMs: askAgainMs, maxMs: 2_000 }
+const resendMs = 500
+const resends: BackoffPolicy = { firstMs: resendMs, maxMs: 2_000 }
 /** The limit for the queries that a worker has begun, and for those that it is answering. */
 const pendingMax = 10_000
 
@@ -49,7 +49,7 @@ export class Queries {
   readonly #current: () => Processing | undefined
   readonly #client: KafkaClient
   readonly #publisher: Publisher
-  readonly #open = new Map<string, PromiseWithResolvers<Answer | undefined>>()
+  readonly #open = new Map<string, PromiseWithResolvers<QueryResponse | undefined>>()
   /**
    * The tasks whose queries this worker answers. `#serving` has the partitions with their requests, and the client that reads
    * them.
@@ -57,7 +57,7 @@ export class Queries {
   #places: readonly TaskPlace[] = []
   #serving: { readonly partitions: ReadonlySet<number>; readonly client: KafkaClient } | undefined
   #count = 0
-  #answeringCount = 0
+  #respondingCount = 0
   /** Resolves when responses are being read. */
   #listening: Promise<void> | undefined
   /** The last request for the group's offsets. `#nextOffsets` is the one that waits for it. */
@@ -83,15 +83,15 @@ export class Queries {
       throw new QuorateError('overloaded', `${pendingMax} queries wait for their answer; await some of them`)
     const place = tasks[partitionOfRow(checkedKey(key), tasks.length)] as TaskPlace
     const id = `${this.#parts.workerId}-${this.#count++}`
-    const answered = Promise.withResolvers<Answer | undefined>()
-    const timer = this.#client.time.startTimer(timeoutMs, () => answered.resolve(undefined))
-    this.#open.set(id, answered)
-    this.#ask(id, place, key).catch(answered.reject)
-    const answer = await answered.promise.finally(() => {
+    const responded = Promise.withResolvers<QueryResponse | undefined>()
+    const timer = this.#client.time.startTimer(timeoutMs, () => responded.resolve(undefined))
+    this.#open.set(id, responded)
+    this.#query(id, place, key).catch(responded.reject)
+    const response = await responded.promise.finally(() => {
       timer.cancel()
       this.#open.delete(id)
     })
-    if (answer !== undefined) return answer.text
+    if (response !== undefined) return response.text
     const what = `partition ${place.partition} of the table ${place.stage.name}`
     const { questions, answers } = this.#topics
     const why = this.#hasTopics
@@ -105,7 +105,7 @@ export class Queries {
     if (!this.#hasTopics) return
     this.#places = places
     const partitions = new Set(
-      places.filter(({ stage }) => isTable(stage)).map((place) => this.#questionPartition(place)),
+      places.filter(({ stage }) => isTable(stage)).map((place) => this.#requestPartition(place)),
     )
     // The current reader is kept if it covers the partitions, because a new one would miss the requests that are on their way.
     if (partitions.size > 0 && [...partitions].every((each) => this.#serving?.partitions.has(each))) return
@@ -116,10 +116,10 @@ export class Queries {
     this.#serving = { partitions, client }
     const wanted = [...partitions].map((partition) => ({ topic: this.#topics.questions, partition }))
     const serve = async (): Promise<void> => {
-      for (; !client.isClosed; await sleep(client.time, askAgainMs)) {
-        await this.#follow(client, wanted, (question) => void this.#answer(question)).catch(
+      for (; !client.isClosed; await sleep(client.time, resendMs)) {
+        await this.#follow(client, wanted, (request) => void this.#respond(request)).catch(
           (error: unknown) => {
-            if (!isPassing(error)) this.#parts.warn(`it cannot answer queries: ${error}`)
+            if (!isTransient(error)) this.#parts.warn(`it cannot answer queries: ${error}`)
           },
         )
       }
@@ -134,23 +134,23 @@ export class Queries {
   }
 
   /** Reads the row here or sends a request for it, again and again until the query has ended. */
-  async #ask(id: string, place: TaskPlace, key: string): Promise<void> {
+  async #query(id: string, place: TaskPlace, key: string): Promise<void> {
     const receipt: Receipt = {
       stored: () => undefined,
-      failed: (error) => isPassing(error) || this.#open.get(id)?.reject(error),
+      failed: (error) => isTransient(error) || this.#open.get(id)?.reject(error),
     }
-    const backoff = new Backoff(questions, { time: this.#client.time })
+    const backoff = new Backoff(resends, { time: this.#client.time })
     while (this.#open.has(id)) {
       try {
-        const answer = await this.#readHere(place, key)
-        if (answer !== undefined) return this.#open.get(id)?.resolve(answer)
+        const response = await this.#readHere(place, key)
+        if (response !== undefined) return this.#open.get(id)?.resolve(response)
         if (this.#hasTopics) {
           await this.#listen()
-          const head = JSON.stringify([id, this.#answerPartition(), place.stage.name, place.partition])
-          this.#publish(this.#topics.questions, this.#questionPartition(place), head, key, receipt)
+          const head = JSON.stringify([id, this.#responsePartition(), place.stage.name, place.partition])
+          this.#publish(this.#topics.questions, this.#requestPartition(place), head, key, receipt)
         }
       } catch (error) {
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
       }
       await backoff.wait()
     }
@@ -158,7 +158,7 @@ export class Queries {
 
   #listen(): Promise<void> {
     this.#listening ??= new Promise((resolve, reject) => {
-      const own = { topic: this.#topics.answers, partition: this.#answerPartition() }
+      const own = { topic: this.#topics.answers, partition: this.#responsePartition() }
       const take = ({ key, value }: ReceivedRecord): void =>
         this.#open.get((key && utf8Decode(key)) ?? '')?.resolve({ text: value && utf8Decode(value) })
       this.#follow(this.#client, [own], take, resolve)
@@ -171,32 +171,32 @@ export class Queries {
   }
 
   /** Responds to the request of another worker. A request can be ignored, because its sender repeats it. */
-  async #answer({ key, value }: ReceivedRecord): Promise<void> {
-    if (this.#answeringCount >= pendingMax) return
-    this.#answeringCount++
+  async #respond({ key, value }: ReceivedRecord): Promise<void> {
+    if (this.#respondingCount >= pendingMax) return
+    this.#respondingCount++
     const warn = (error: unknown): void => {
-      if (!isPassing(error)) this.#parts.warn(`it cannot answer a query: ${error}`)
+      if (!isTransient(error)) this.#parts.warn(`it cannot answer a query: ${error}`)
     }
     try {
-      const [id, answerPartition, table, partition] = JSON.parse((key && utf8Decode(key)) ?? '')
+      const [id, responsePartition, table, partition] = JSON.parse((key && utf8Decode(key)) ?? '')
       const place = this.#places.find(
         (each) => isTable(each.stage) && each.stage.name === table && each.partition === partition,
       )
-      const answer = place && (await this.#readHere(place, checkedKey(value && utf8Decode(value))))
+      const response = place && (await this.#readHere(place, checkedKey(value && utf8Decode(value))))
       const receipt = { stored: () => undefined, failed: warn }
-      if (answer !== undefined)
-        this.#publish(this.#topics.answers, Number(answerPartition), String(id), answer.text, receipt)
+      if (response !== undefined)
+        this.#publish(this.#topics.answers, Number(responsePartition), String(id), response.text, receipt)
     } catch (error) {
       warn(error)
     }
-    this.#answeringCount--
+    this.#respondingCount--
   }
 
   /**
    * Reads a row of a task that runs here. A worker may have lost its task without knowing, so this returns undefined unless the
    * store has the last commit that the group has.
    */
-  async #readHere(place: TaskPlace, key: string): Promise<Answer | undefined> {
+  async #readHere(place: TaskPlace, key: string): Promise<QueryResponse | undefined> {
     if (this.#current()?.isRunning(place) !== true) return undefined
     const committed = readCheckpoint(
       (await this.#freshOffsets()).find((each) => isSame(each, place))?.metadata,
@@ -235,21 +235,21 @@ export class Queries {
   }
 
   #publish(topic: string, partition: number, key: string, value: string | undefined, receipt: Receipt): void {
-    const delivery = { topic, codec: compressionCodec.none, timeoutMs: 10 * askAgainMs }
+    const delivery = { topic, codec: compressionCodec.none, timeoutMs: 10 * resendMs }
     this.#publisher.add(delivery, { partition, key: utf8Encode(key), value }, receipt)
   }
 
-  #questionPartition({ partition }: TaskPlace): number {
+  #requestPartition({ partition }: TaskPlace): number {
     return partition % topicIn(this.#parts.layout, this.#topics.questions).partitions.length
   }
 
-  #answerPartition(): number {
+  #responsePartition(): number {
     const { layout, workerId } = this.#parts
     return partitionOfKey(utf8Encode(workerId), topicIn(layout, this.#topics.answers).partitions.length)
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return (
     isQuorateError(error) &&
     (error.retriable || isQuorateError(error, 'outcome-unknown', 'offset-out-of-range'))

@@ -172,7 +172,7 @@ export class ProgramWorker {
         const isFenced = error.code === 'session-expired'
         if (this.#time.monotonicMs() - beganMs > retries.maxMs) failures = 0
         const mayBeNew = error.code === 'topic-not-found' && failures < unknownTopicFailuresMax
-        if (!isFenced && !mayBeNew && !isPassing(error)) throw error
+        if (!isFenced && !mayBeNew && !isTransient(error)) throw error
         if (this.#isEnding) return
         const stall = error instanceof Stall ? error : await this.#unlessEnding(this.#stallOfCommits(error))
         if (stall !== undefined) await this.#standBack(stall)
@@ -261,7 +261,7 @@ export class ProgramWorker {
       const error = await findOffsets(client, this.#member.places, offsetAt.end).catch(
         (error: unknown) => error,
       )
-      const isCutOff = isPassing(error) && !isQuorateError(error, 'no-leader')
+      const isCutOff = isTransient(error) && !isQuorateError(error, 'no-leader')
       const nowMs = this.#time.monotonicMs()
       this.#cutOffMs = isCutOff ? (this.#cutOffMs ?? nowMs) : undefined
       if (this.#cutOffMs === undefined || nowMs - this.#cutOffMs < handlerTimeoutMs) continue
@@ -283,7 +283,7 @@ export class ProgramWorker {
     for (; !this.#isEnding; await this.#unlessEnding(sleep(this.#time, watchIntervalMs))) {
       const { layout } = this.#parts
       const found = await checkTopics(client, settings.plan, layout).catch((error: unknown) => {
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
       })
       if (found !== 'grown' || layout !== this.#parts.layout || settings.bounds !== undefined) continue
       this.#outgrown = layout
@@ -305,7 +305,7 @@ export class ProgramWorker {
           .filter(isShuffle)
           .map((position) => ({ ...position, topicId: topicIn(layout, position.topic).id }))
       } catch (error) {
-        if (!isPassing(error)) warn(`its shuffle topics keep growing: ${messageOf(error)}`)
+        if (!isTransient(error)) warn(`its shuffle topics keep growing: ${messageOf(error)}`)
       }
       await this.#unlessEnding(sleep(this.#time, purgeIntervalMs))
     }
@@ -348,7 +348,7 @@ export class ProgramWorker {
 /**
  * Whether an error is transient, so that a retry may succeed. `disk-full` is not, because a store that has failed stays failed.
  */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return (
     isQuorateError(error) &&
     (error.code === 'outcome-unknown' || (error.retriable && error.code !== 'disk-full'))
