@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { EntrySet } from '../../src/cluster/feed/entry-set.ts'
 import {
-  type Answer,
   type Caller,
-  type Inquiry,
+  type KeyedParserRequest,
   type Outcome,
+  type ParserResponse,
   type RegistryRequest,
   respond,
 } from '../../src/schemas/registry/index.ts'
@@ -20,9 +20,9 @@ export class MemoryRegistry {
   #version = 0
 
   decide(request: RegistryRequest, caller: Caller = root): Outcome {
-    const askAll = (inquiries: readonly Inquiry[]): Answer[] => {
+    const askAll = (requests: readonly KeyedParserRequest[]): ParserResponse[] => {
       this.roundCount++
-      return inquiries.map(({ question }) => answer(question()))
+      return requests.map(({ build }) => answer(build()))
     }
     return respond(request, { catalog: this.catalog, caller, askAll })
   }

@@ -56,14 +56,14 @@ export interface Surroundings {
    * Returns the parser's response to each request. If it lacks one, it may throw to interrupt the rules, and run them again when
    * it has it. So each run of the rules sees one state.
    */
-  askAll(inquiries: readonly Inquiry[]): Answer[]
+  askAll(requests: readonly KeyedParserRequest[]): ParserResponse[]
 }
 
-export interface Inquiry {
+export interface KeyedParserRequest {
   /** Within one registry request, equal keys stand for equal parser requests. */
   readonly key: string
   /** Builds the parser request. It may be called after `askAll` has thrown. */
-  question(): Question
+  build(): ParserRequest
 }
 
 export interface Identification {
@@ -74,7 +74,7 @@ export interface Identification {
   readonly importing?: { readonly hasGuid: boolean } | undefined
 }
 
-export type Question =
+export type ParserRequest =
   /** Asks for the canonical `text` and its `guid`, the `literalGuid`, a `problemAsNew`, and in an import for `keepsText`. */
   | ({ readonly kind: 'identify'; readonly source: SchemaSource } & Identification)
   /** Asks for the `text` in another format. */
@@ -84,7 +84,7 @@ export type Question =
   /** Asks for the `reasons` why the reader cannot read what the writer writes. */
   | { readonly kind: 'compare'; readonly reader: SchemaSource; readonly writer: SchemaSource }
 
-export interface Answer {
+export interface ParserResponse {
   /** Why the schema cannot be read. Then there is no `text` and no `guid`. */
   readonly problem?: string | undefined
   /** Why the schema may be imported or stay, but not be registered as a new one. */

@@ -1,6 +1,6 @@
 // Requests that bring a schema: to register it, to look it up, or to check its compatibility.
 import { present } from '../../base/util/index.ts'
-import type { Inquiry } from './contract.ts'
+import type { KeyedParserRequest } from './contract.ts'
 import { canonicalOf, findRespelled, findSame, type Identified, identify, missing } from './identity.ts'
 import { importVersion } from './import.ts'
 import { requirePermission } from './permissions.ts'
@@ -12,7 +12,7 @@ import type { Schema, Store, Version } from './store.ts'
 import { addVersion, findVersion, liveVersions, requireVersion, versionsOf } from './subjects.ts'
 
 /** One direction of the comparison with an earlier version. */
-interface Check extends Inquiry {
+interface Check extends KeyedParserRequest {
   readonly version: number
   readonly title: string
 }
@@ -154,9 +154,9 @@ function incompatibilities(
   // time.
   for (let start = 0; start < versions.length; start = 2 * start + 1) {
     const checks = versions.slice(start, 2 * start + 1).flatMap(checksOf)
-    const answers = call.askAll(checks)
+    const responses = call.askAll(checks)
     const found = checks.flatMap(({ version, title }, i) =>
-      present(answers[i]?.reasons, 'the answer has reasons').map((reason) => ({
+      present(responses[i]?.reasons, 'the answer has reasons').map((reason) => ({
         version,
         text: `${level}: ${title}: ${reason}`,
       })),
@@ -167,9 +167,9 @@ function incompatibilities(
   return []
 }
 
-function comparison(reader: Resolved, writer: Resolved): Inquiry {
+function comparison(reader: Resolved, writer: Resolved): KeyedParserRequest {
   return {
     key: `compare ${reader.key} ${writer.key}`,
-    question: () => ({ kind: 'compare', reader: reader.source(), writer: writer.source() }),
+    build: () => ({ kind: 'compare', reader: reader.source(), writer: writer.source() }),
   }
 }

@@ -1,7 +1,7 @@
 // Finds the stored schemas that are the same as the one in a request.
 import { present, utf8Encode } from '../../base/util/index.ts'
 import type { SchemaReference } from '../values/index.ts'
-import type { Answer, Identification } from './contract.ts'
+import type { Identification, ParserResponse } from './contract.ts'
 import { requirePermission } from './permissions.ts'
 import { errorCodes, Refusal } from './refusal.ts'
 import { type Call, type GivenSchema, invalidSchema, isSet } from './request.ts'
@@ -18,7 +18,7 @@ const batchSchemasMax = 500
 const batchBytesMax = 256 * 1024
 
 /** The schema of a request. */
-export interface Identified extends Pick<Answer, 'problem' | 'problemAsNew' | 'keepsText'> {
+export interface Identified extends Pick<ParserResponse, 'problem' | 'problemAsNew' | 'keepsText'> {
   /** The schema as it is written. */
   readonly literal: Schema
   /** The schema as a registration stores it. Undefined if it has a `problem`. */
@@ -41,7 +41,7 @@ export function identify(call: Call, subject: string, given: GivenSchema): Ident
     text: () => given.text,
   }
   const references = normalizes ? byName(pins) : pins
-  const { text, guid, literalGuid, ...verdicts } = answerAbout(call, written, {
+  const { text, guid, literalGuid, ...verdicts } = parserResponseFor(call, written, {
     references,
     normalizes,
     importing,
@@ -143,10 +143,10 @@ function isCanonical({ otherGuids }: Schema): boolean {
 }
 
 function canonicalTextOf(call: Call, stored: Schema): string | undefined {
-  return answerAbout(call, stored, { references: stored.references, normalizes: false }).text
+  return parserResponseFor(call, stored, { references: stored.references, normalizes: false }).text
 }
 
-function answerAbout(call: Call, schema: Schema, how: Identification): Answer {
+function parserResponseFor(call: Call, schema: Schema, how: Identification): ParserResponse {
   const { key, source } = resolve(call.store, schema)
   return call.ask(`identify ${key} ${JSON.stringify(how)}`, () => ({
     kind: 'identify',

@@ -28,11 +28,11 @@
  * rule sets, metadata, tags, aliases, associations, exporters.
  */
 export type {
-  Answer,
   Caller,
-  Inquiry,
+  KeyedParserRequest,
   Outcome,
-  Question,
+  ParserRequest,
+  ParserResponse,
   RegistryReply,
   RegistryRequest,
 } from './contract.ts'

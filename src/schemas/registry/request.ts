@@ -1,13 +1,13 @@
 // Reads the parts of a request. Every function throws a `Refusal` that names the mistake.
 import { messageOf, utf8Encode } from '../../base/util/index.ts'
 import type { SchemaReference, SchemaType } from '../values/index.ts'
-import type { Answer, Question, RegistryRequest, Surroundings } from './contract.ts'
+import type { ParserRequest, ParserResponse, RegistryRequest, Surroundings } from './contract.ts'
 import { errorCodes, Refusal, unsupported } from './refusal.ts'
 import type { Store } from './store.ts'
 
 /** What the handler of a route gets. */
 export interface Call extends Pick<Surroundings, 'caller' | 'askAll'> {
-  ask(key: string, question: () => Question): Answer
+  ask(key: string, build: () => ParserRequest): ParserResponse
   readonly store: Store
   readonly query: ReadonlyMap<string, string>
   readonly request: RegistryRequest

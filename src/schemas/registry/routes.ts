@@ -70,8 +70,8 @@ export function respond(request: RegistryRequest, { catalog, caller, askAll }: S
     if (query.get('format') === 'logical') throw unsupported('format=logical')
     const store = new Store(catalog)
     const [first = '', second = ''] = named
-    const ask: Call['ask'] = (key, question) =>
-      present(askAll([{ key, question }])[0], 'each question has its answer')
+    const ask: Call['ask'] = (key, build) =>
+      present(askAll([{ key, build }])[0], 'each question has its answer')
     const body = handler({ store, caller, ask, askAll, query, request }, first, second)
     return { reply: { status: 200, body }, changes: store.finish() }
   } catch (error) {

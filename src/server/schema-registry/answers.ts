@@ -1,11 +1,11 @@
 import { isQuorateError, messageOf } from '../../base/util/index.ts'
 import { guidOf, isWellFormed, parseSchema } from '../../schemas/formats/index.ts'
-import type { Answer, Question } from '../../schemas/registry/index.ts'
+import type { ParserRequest, ParserResponse } from '../../schemas/registry/index.ts'
 import type { SchemaSource } from '../../schemas/values/index.ts'
 
-type Asked<Kind> = Extract<Question, { readonly kind: Kind }>
+type Asked<Kind> = Extract<ParserRequest, { readonly kind: Kind }>
 
-export function answer(question: Question): Answer {
+export function answer(question: ParserRequest): ParserResponse {
   switch (question.kind) {
     case 'identify':
       return identify(question)
@@ -18,7 +18,7 @@ export function answer(question: Question): Answer {
   }
 }
 
-function identify({ source, references, normalizes, importing }: Asked<'identify'>): Answer {
+function identify({ source, references, normalizes, importing }: Asked<'identify'>): ParserResponse {
   const parsed = attempt(() => {
     const schema = parseSchema(source)
     const text = normalizes ? schema.normalized() : schema.canonical
@@ -42,7 +42,7 @@ function isStoredText({ type, text }: SchemaSource, { hasGuid }: { readonly hasG
 }
 
 /** A schema that cannot be read is like no other. */
-function find({ source, among }: Asked<'find'>): Answer {
+function find({ source, among }: Asked<'find'>): ParserResponse {
   const identityOf = (one: SchemaSource): string | undefined =>
     attempt(() => ({ text: parseSchema(one).identity() })).text
   const wanted = identityOf(source)
@@ -50,14 +50,14 @@ function find({ source, among }: Asked<'find'>): Answer {
 }
 
 /** An imported schema may be unreadable. That is no fault of the schema that is compared with it. */
-function compare({ reader, writer }: Asked<'compare'>): Answer {
+function compare({ reader, writer }: Asked<'compare'>): ParserResponse {
   const { problem, reasons } = attempt(() => ({
     reasons: parseSchema(reader).whyCannotRead(parseSchema(writer)),
   }))
   return { reasons: reasons ?? [`cannot decide whether the schemas are compatible: ${problem}`] }
 }
 
-function attempt(work: () => Answer): Answer {
+function attempt(work: () => ParserResponse): ParserResponse {
   try {
     return work()
   } catch (error) {

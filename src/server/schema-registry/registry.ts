@@ -4,12 +4,12 @@ import { WorkQueue } from '../../base/queues/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import {
-  type Answer,
   type Caller,
   errorCodes,
-  type Inquiry,
+  type KeyedParserRequest,
   type Outcome,
-  type Question,
+  type ParserRequest,
+  type ParserResponse,
   Refusal,
   type RegistryReply,
   type RegistryRequest,
@@ -22,7 +22,7 @@ export interface RegistryOptions {
   /** The version of users and permissions. */
   accessVersion(): number
   /** Gets one question at a time. */
-  answer(question: Question): Promise<Answer>
+  answer(question: ParserRequest): Promise<ParserResponse>
 }
 
 /** One request, through all runs of the rules. */
@@ -30,7 +30,7 @@ interface Task {
   readonly request: RegistryRequest
   readonly caller: Caller
   readonly guard: WriteGuard | undefined
-  readonly answers: Map<string, Answer>
+  readonly answers: Map<string, ParserResponse>
   /** Refuses when the time is over. */
   leftMs(): number
 }
@@ -41,11 +41,11 @@ const waitingMax = 1_000
 
 /** Interrupts the rules. */
 class OpenQuestions extends Error {
-  readonly inquiries: readonly Inquiry[]
+  readonly requests: readonly KeyedParserRequest[]
 
-  constructor(inquiries: readonly Inquiry[]) {
+  constructor(requests: readonly KeyedParserRequest[]) {
     super()
-    this.inquiries = inquiries
+    this.requests = requests
   }
 }
 
@@ -80,20 +80,20 @@ export class Registry {
 
   async #decide({ request, caller, answers, leftMs }: Task): Promise<Outcome & { accessVersion: number }> {
     const { catalog, accessVersion, answer } = this.#options
-    const askAll = (inquiries: readonly Inquiry[]): Answer[] => {
-      const open = inquiries.filter(({ key }) => !answers.has(key))
+    const askAll = (requests: readonly KeyedParserRequest[]): ParserResponse[] => {
+      const open = requests.filter(({ key }) => !answers.has(key))
       if (open.length > 0) throw new OpenQuestions(open)
-      return inquiries.flatMap(({ key }) => answers.get(key) ?? [])
+      return requests.flatMap(({ key }) => answers.get(key) ?? [])
     }
     for (;;) {
       try {
         return { ...respond(request, { catalog, caller, askAll }), accessVersion: accessVersion() }
       } catch (error) {
         if (!(error instanceof OpenQuestions)) throw error
-        for (const { key, question } of error.inquiries) {
-          const inTurn = (): Promise<Answer> => {
+        for (const { key, build } of error.requests) {
+          const inTurn = (): Promise<ParserResponse> => {
             leftMs()
-            return answer(question())
+            return answer(build())
           }
           answers.set(key, await this.#questions.run(inTurn))
         }

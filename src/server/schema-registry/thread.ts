@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { QuorateError, systemCodeOf } from '../../base/util/index.ts'
-import { type Answer, errorCodes, type Question, Refusal } from '../../schemas/registry/index.ts'
+import { errorCodes, type ParserRequest, type ParserResponse, Refusal } from '../../schemas/registry/index.ts'
 
 const questionMsMax = 10_000
 const heapMegabytesMax = 256
@@ -22,7 +22,7 @@ export class SchemaThread {
   }
 
   /** Refuses a question that exceeds the limits. Error `stopped`. */
-  async answer(question: Question): Promise<Answer> {
+  async answer(question: ParserRequest): Promise<ParserResponse> {
     if (this.#isStopped) throw new QuorateError('stopped', 'this node has stopped')
     clearTimeout(this.#timer)
     try {
@@ -53,8 +53,8 @@ export class SchemaThread {
     return worker
   }
 
-  #nextMessage(worker: Worker, limitMs: number | undefined): Promise<Answer> {
-    const { promise, resolve, reject } = Promise.withResolvers<Answer>()
+  #nextMessage(worker: Worker, limitMs: number | undefined): Promise<ParserResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<ParserResponse>()
     const exited = (): void => reject(new QuorateError('stopped', 'the thread for schemas has ended'))
     const expired = (): void =>
       reject(new Refusal(errorCodes.tooLarge, `The schema takes more than ${limitMs} ms to check`))

@@ -1,7 +1,7 @@
 // The program of the thread that parses schemas. Its first message says that it has loaded.
 import { parentPort } from 'node:worker_threads'
-import type { Question } from '../../schemas/registry/index.ts'
+import type { ParserRequest } from '../../schemas/registry/index.ts'
 import { answer } from './answers.ts'
 
-parentPort?.on('message', (question: Question) => parentPort?.postMessage(answer(question)))
+parentPort?.on('message', (question: ParserRequest) => parentPort?.postMessage(answer(question)))
 parentPort?.postMessage({})
