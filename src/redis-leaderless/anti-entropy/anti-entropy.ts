@@ -346,7 +346,7 @@ export class AntiEntropy {
     this.follow()
     this.#logProblems()
     const isMarkDue = this.#links.size > 0 && own.durableMark < timestampAt(time.wallMs() - markMs)
-    // With sharding, even an empty node holds back the GC watermark of the others.
+    // An empty node needs no mark, except with sharding, where it still holds back the GC watermark of the others.
     if (isMarkDue && (!own.data.isEmpty || this.replicas.isSharded)) own.keepMark()
     this.#dropHints().catch(this.#options.failed)
     this.#advanceWatermark()

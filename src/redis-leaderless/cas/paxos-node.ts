@@ -467,7 +467,7 @@ export class PaxosNode {
     if (!isOnlyOpen) sent.push({ ballot, replies: run.replies })
     const chosen = await send({ kind: 'accept', slot, proposal }, [])
     if (chosen?.kind !== 'chosen') return chosen === undefined ? 'quorum' : 'contention'
-    // The commit is skipped after the deadline: by then the acceptors have committed the proposal themselves.
+    // The commit is skipped after the deadline: after so long a pause, others commit the proposal.
     const isForAll = run.hasNewKey || requests.some(({ isOptional }) => isOptional)
     if (this.#nowMs < endMs) await this.#commit(voters, { kind: 'commit', slot, proposal }, isForAll)
     return isOnlyOpen ? 'contention' : run.replies
@@ -576,8 +576,8 @@ export class PaxosNode {
 }
 
 /**
- * Returns a promise in which the value of a committed proposal is replaced by the current state of its registers. A proposer that
- * lacks that proposal proposes it again, and the old values could then undo a delete.
+ * Returns the reply to a prepare with the value of a committed proposal replaced by the current state of its registers. If
+ * another acceptor lacks the commit, the value is proposed again, and its old state could then undo a delete.
  */
 function withCurrentRegisters(
   reply: ProposerReply<Updates>,

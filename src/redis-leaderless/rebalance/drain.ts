@@ -75,7 +75,7 @@ export class Drain {
     const leftBefore = this.#leavingUntilMs
     this.#leavingUntilMs = endMs + leavingMs
     if (store.data.isEmpty && store.acceptors.isEmpty) return true
-    // This node may be part of the only majority that has accepted a chosen proposal.
+    // Open proposals come first: this node may be part of the only majority that has accepted a chosen one.
     if (await paxos.finishOpen()) {
       const timestamp = antiEntropy.syncAll()
       while (time.monotonicMs() < endMs) {

@@ -36,7 +36,7 @@ export interface ReplicaConfig {
   /** How far the clocks of two nodes may differ. Default: 0, for no clock-bound wait. */
   readonly clockErrorMs?: number
   readonly zone: string
-  /** Default: `keep-all`. */
+  /** The rule for which side of a network partition serves clients. Default: `keep-all`. */
   readonly redisSplitRule?: string
 }
 

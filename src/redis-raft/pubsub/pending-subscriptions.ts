@@ -13,7 +13,7 @@ export class PendingSubscriptions {
   /** The number of subscriptions that are still pending, but have taken too long for requests to wait for them. */
   #lateCount = 0
 
-  /** With keyspace notifications, any write can publish. */
+  /** `hasNotifications` tells whether keyspace notifications are on. Any write can publish then. */
   constructor(hasNotifications: () => boolean) {
     this.#hasNotifications = hasNotifications
   }

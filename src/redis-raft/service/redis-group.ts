@@ -56,7 +56,7 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly random: () => number
   /** The largest size of a part in the log, without its head. */
   readonly partBytesMax?: number | undefined
-  /** Only for a shard of the sharded database. */
+  /** Set only if the group is a shard of the sharded database. */
   readonly shard?: { readonly counts: KeyCounts; slotEnd(): number } | undefined
 }
 

@@ -1,7 +1,7 @@
 /**
  * schemas/client: records in Confluent's wire format, by the schemas of any registry with Confluent's REST API.
  *
- * Invariant: a registry that fails or refuses is never taken for a bad record. Only its answer that no schema has an id makes a
+ * Invariant: a registry that fails or refuses is never taken for a bad record. Only its reply that no schema has an id makes a
  * record undecodable.
  *
  * Files in reading order: `contract`, `wire`, `registry-client` (codecs and the cache), `requests` (retries), `http`,

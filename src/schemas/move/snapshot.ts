@@ -61,7 +61,7 @@ export async function readSnapshot(registry: RegistryRequests): Promise<Snapshot
       }
     } catch (error) {
       if (!isQuorateError(error)) throw error
-      // After a timeout the other subjects are skipped, because each would wait as long.
+      // After a transient error the other subjects are skipped, because each would wait as long.
       isDown ||= error.retriable
       problems.push(error.message)
     }

@@ -1,7 +1,7 @@
 /**
  * A worker is a straggler if another one has been `slowerFactor` times as fast for `afterMs`. `atTail` applies once another
- * worker has nothing left to read, when a wrong decision costs little. `before` is stricter, so that an election does not cause
- * one.
+ * worker has nothing left to read, when a wrong decision costs little. `before` is stricter, so that a leader election in the
+ * cluster does not cause one.
  */
 const atTail = { afterMs: 4_000, slowerFactor: 5 } as const
 const before = { afterMs: 12_000, slowerFactor: 10 } as const

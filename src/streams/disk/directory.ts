@@ -41,7 +41,7 @@ export async function openStores({ directory, name, time }: StoresOptions): Prom
 export async function removeStores({ directory, name }: Omit<StoresOptions, 'time'>): Promise<void> {
   if (directory === false) return
   await rm(folderOf(directory, name), { recursive: true, force: true, maxRetries: 3 })
-  // This fails while other programs have state there.
+  // The default directory is removed too. That fails while other programs have state there.
   if (directory === undefined) await rmdir(directoryDefault).catch(() => undefined)
 }
 

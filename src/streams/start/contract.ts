@@ -28,7 +28,7 @@ export interface WorkerOptions {
 }
 
 export interface QueryOptions {
-  /** Default: 7,000. */
+  /** How long the query waits for its row. Default: 7,000. */
   readonly timeoutMs?: number | undefined
   readonly signal?: AbortSignal | undefined
 }
