@@ -1,7 +1,7 @@
 /** UUIDs as strings: 32 hexadecimal digits, which work as keys of a Map. Kafka's own tools show them in base64. */
 import { assert } from '../../base/util/index.ts'
 
-/** Kafka uses it for "no id". */
+/** The UUID that Kafka uses for "no id". */
 export const zeroUuid: string = '0'.repeat(32)
 
 const digits: Uint8Array = Uint8Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0))

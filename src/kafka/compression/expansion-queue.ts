@@ -31,7 +31,10 @@ export class ExpansionQueue {
     this.#lines = sizeClasses.map(({ bytesMax, countMax }) => ({ bytesMax, places: new Semaphore(countMax) }))
   }
 
-  /** Errors: `request-too-large` beyond the last size class, and those of the codec. */
+  /**
+   * Expands records once their size class has a free place. Errors: `request-too-large` beyond the last size class, and those of
+   * the codec.
+   */
   async borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords> {
     for (const { bytesMax, places } of this.#lines) {
       await places.acquire()

@@ -2,7 +2,7 @@ import type { PartitionName } from '../state/index.ts'
 import type { CompactedFile } from './compacted-writer.ts'
 
 interface PartitionEntry {
-  /** By base offset of the segment. */
+  /** The compacted files, by the base offset of their segment. */
   readonly files: Map<number, CompactedFile>
   endOffset: number
 }

@@ -64,7 +64,10 @@ export class PartitionCompaction {
     this.#newest = new NewestOffsets(Math.min(tools.keysMax, endOffset - plan.cleanEnd), tools.entropy)
   }
 
-  /** Errors: `offset-out-of-range` if a segment is removed meanwhile; `stopped`; `data-damaged`; those of the disk. */
+  /**
+   * Compacts the partition as planned. Errors: `offset-out-of-range` if a segment is removed meanwhile; `stopped`;
+   * `data-damaged`; those of the disk.
+   */
   async run(): Promise<CompactionResult> {
     const { segments } = this.#plan
     const cleanEnd = await this.#readKeys()

@@ -17,7 +17,7 @@ interface OpenFile {
 export class PartitionOpenFiles {
   readonly #disk: Disk
   readonly #countMax: () => number
-  /** By path; the least recently used comes first. */
+  /** The open files by path. The least recently used comes first. */
   readonly #files = new Map<string, OpenFile>()
 
   constructor(disk: Disk, countMax: () => number) {

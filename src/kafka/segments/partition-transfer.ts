@@ -148,7 +148,7 @@ export interface PresentSegment {
    * How many bytes of the uncompacted segment the replica has. Infinite if it has a compacted file, which replaces all of them.
    */
   readonly bytes: number
-  /** As in `Compaction`. 0: it has every record. */
+  /** The offset up to which the segment is clean, as in `Compaction`. 0: it has every record. */
   readonly cleanEnd: number
 }
 
@@ -216,7 +216,7 @@ export interface FetchOptions {
   readonly directory: string
   present(partition: PartitionName, segment: Segment): PresentSegment
   readonly fetched: FetchedSegments
-  /** Error `timeout` if the leader does not respond. */
+  /** Sends a request to the leader. Error `timeout` if that does not respond. */
   askLeader(request: Uint8Array): Promise<Uint8Array>
   /** Finds the copies of a segment on members other than the leader. */
   readonly replicas: FindReplicas

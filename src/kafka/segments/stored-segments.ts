@@ -75,7 +75,7 @@ export class StoredSegments {
     return { file, restores: this.restores, bytes, compaction: compacted?.compaction }
   }
 
-  /** Error `offset-out-of-range` if the segment was removed, or may have another content since a restore. */
+  /** Throws `offset-out-of-range` if the segment was removed, or may have another content since a restore. */
   checkUnchanged(partition: PartitionName, segment: Segment, stored: StoredSegment): void {
     const now = this.closedSegment(partition, segment)
     if (now?.file !== stored.file || now.restores !== stored.restores)

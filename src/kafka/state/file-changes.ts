@@ -5,7 +5,7 @@ interface PartitionChanges {
   /** The whole partition was deleted before the other changes. */
   isRemoved: boolean
   readonly removedSegments: number[]
-  /** By base offset of the segment. */
+  /** The appends to each segment, by its base offset. */
   readonly appends: Map<number, { readonly position: number; readonly batches: Uint8Array[] }>
 }
 

@@ -146,7 +146,7 @@ export class RecentBatches {
   /** The number of added batches that are in the files. */
   #durable = 0
   #slabBytes = 0
-  /** By the buffer of their memory. */
+  /** The slabs, by the buffer of their memory. */
   readonly #slabs = new Map<ArrayBufferLike, Slab>()
   readonly #spares: SpareSlabs
   #openSlab: Slab | undefined

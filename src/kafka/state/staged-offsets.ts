@@ -25,7 +25,7 @@ const endedKeptMs = 60 * 60 * 1_000
  * a tombstone, so offsets that arrive after it do not wait for ever. Rows never change: a write replaces the row.
  */
 export class StagedOffsets {
-  /** By consumer group and transactional id. */
+  /** The rows by consumer group, then by transactional id. */
   readonly #rows = new Map<string, Map<string, StagedRow>>()
   readonly #beforeRemoval: (row: StagedRow) => void
 
