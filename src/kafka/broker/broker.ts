@@ -80,9 +80,9 @@ export interface BrokerOptions extends PlacementServices {
   readonly entropy: Entropy
   readonly logger: Logger
   readonly dataDirectory: string
-  /** For restored records. Default: no limit. */
+  /** Refuses restored records when memory or disk are nearly full. Default: no limit. */
   readonly budget?: NodeBudget | undefined
-  /** Default: none. Then only uncompressed batches pass `checkRecords`. */
+  /** The codecs for batches. Default: none, so that only uncompressed batches pass `checkRecords`. */
   readonly compression?: RecordCompression
   /** Memory for the last batches of all partition groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
@@ -92,12 +92,12 @@ export interface BrokerOptions extends PlacementServices {
 
 const defaultPartitionGroups = 32
 const tickMs = 100
-/** With twelve partition groups, batches of 256 KiB still fit into the memory that is used again. */
+/** The default is large enough that, with twelve partition groups, batches of 256 KiB still fit into the reused slabs. */
 const defaultRecentBytes = 48 * 1024 * 1024
 
 /**
  * The topics on this node. Topics, partition groups and brokers are in the catalog of group 0. The records are in partition
- * Raft groups, of which this node may have only some.
+ * groups, of which this node may have only some.
  */
 export class TopicBroker implements Broker {
   readonly coordinators: Coordinators
@@ -252,7 +252,7 @@ export class TopicBroker implements Broker {
       replicationFactorMax: () => this.replicationFactorMax,
     })
     catalog.onChange((names) => {
-      // Also while the node stops: work that is under way trusts the table after a read barrier, and deletes by it.
+      // The table is updated even while the node stops: work that is under way trusts it after a read barrier, and deletes by it.
       this.#table.changed(names)
       if (this.#isStopped) return
       if (!Outbox.owns(names)) this.#catalogChanged()
@@ -264,7 +264,7 @@ export class TopicBroker implements Broker {
     this.#catalogChanged()
   }
 
-  /** The partition groups stop with the node. */
+  /** Stops the work of the broker, but not its partition groups, which stop with the node. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#ticker?.cancel()
@@ -449,7 +449,7 @@ export class TopicBroker implements Broker {
     this.#clientQuotas.changed()
     this.#partitionGroups.update(this.#table.groups)
     this.#waiters.poll()
-    // A cluster without topics does no work for them.
+    // The ticker starts with the first group, so a cluster without topics does no work for them.
     if (this.#ticker === undefined && this.#table.groups.length > 0) this.#startTicker()
   }
 
@@ -499,7 +499,7 @@ export class TopicBroker implements Broker {
     return this.#waiters.wait(find, timeoutMs, `the first leader of partition group ${number}`)
   }
 
-  /** Clients use a new topic at once. If its leaders take longer, they ask again. */
+  /** Waits for the leaders of a new topic, because clients use it at once. A timeout is no error: the clients then ask again. */
   async #awaitLeaders({ partitions }: Topic, timeoutMs: number): Promise<void> {
     const leaders = [...new Set(partitions)].map((number) => this.awaitLeader(number, timeoutMs))
     await Promise.all(leaders).catch((error: unknown) => {
@@ -539,7 +539,8 @@ export class TopicBroker implements Broker {
     if (first === undefined) return []
     const group = this.#ledGroup(first.topic, first.partition)
     const producersMax = this.#producerRoom.limitIn(group.log)
-    // The next leader may already have later batches of the same connection, which a retry there would follow.
+    // A command is bound to this term. If it were retried at the next leader, it could follow later batches of the same
+    // connection.
     const commands = commandsOf(appends, group.log).map((command) =>
       group.propose({ kind: 'append', appends: command, producersMax }, 'appended', timeoutMs, group.term),
     )

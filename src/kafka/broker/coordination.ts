@@ -28,7 +28,7 @@ interface CoordinationOptions
     Pick<TransactionCoordinatorOptions, 'confirmTopics'> {
   readonly logger: Logger
   readonly coordinators: Coordinators
-  /** Those of this node. */
+  /** Returns the replicas on this node. */
   replicas(): Iterable<Replica>
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
 }

@@ -3,8 +3,8 @@
  * Kafka's error codes.
  *
  * Terms
- * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an
- *   partition group. Unless it is placed, every member of group 0 runs it.
+ * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an event
+ *   group. Unless it is placed, every member of group 0 runs it.
  * - topic table: the topics, partition groups and brokers in the catalog of group 0.
  * - coordinator: a partition group with slots of consumer groups and transactions. The first one has all until it splits.
  *
@@ -13,8 +13,8 @@
  * 2. A partition is served only by the leader of its partition group, and only when that has applied everything that earlier
  *    leaders acknowledged. `replica-reads` is the exception: it shows a prefix of that.
  * 3. A transaction has the same outcome in all partitions, whatever fails while it ends.
- * 4. Members may have compacted a partition differently far. Each has the newest record of every key.
- * 5. Records of a transaction on keys are appended if and only if the keys were changed, and in the order of their revisions.
+ * 4. Members may have compacted a partition up to different offsets. Each has the newest record of every key.
+ * 5. Records of an etcd transaction are appended if and only if the keys were changed, and in the order of their revisions.
  * 6. Partitions are deleted when their topic is known to be deleted, never because this node does not know it yet.
  * 7. The offsets of a transaction have its outcome, also at another coordinator.
  * 8. A deletion of a topic, or a change of the settings of a topic or a share group, is acknowledged when the logs of all groups

@@ -43,7 +43,7 @@ export class Waiters {
     })
   }
 
-  /** Something has changed. */
+  /** Checks all waiting calls again. Call it when something has changed. */
   poll(): void {
     for (const waiter of [...this.#waiters]) waiter.poll()
   }

@@ -11,9 +11,12 @@ export interface BackupHoldOptions {
 }
 
 const renewalMs = 60_000
-/** Enough for an election. A group whose disks are full commits nothing, and must still be saved. */
+/**
+ * How long a group may take to accept a hold: enough for an election. A group whose disks are full commits nothing, and must
+ * still be saved.
+ */
 const askMsMax = 4_000
-/** Nothing waits for a renewal or a release. */
+/** The timeout of renewals and releases. It can be long, because nothing waits for them. */
 const tellMsMax = 30_000
 const retryMs = 50
 const retriedCodes = ['leader-changed', 'not-leader']
@@ -21,13 +24,13 @@ const retriedCodes = ['leader-changed', 'not-leader']
 /**
  * The hold of one backup in all partition groups, renewed until it is closed.
  *
- * A backup never trusts it: each read checks that it gets what the backup needs. So a group that does not take the hold fails
- * nothing. The replica that is read then keeps a local one.
+ * A backup does not rely on the hold: each read checks that it gets what the backup needs. So it is no error if a group does not
+ * take the hold. The replica that is read then keeps a local one.
  */
 export class BackupHold {
   readonly id: string
   readonly #options: BackupHoldOptions
-  /** The topics that each group has got since `beginRound`. */
+  /** By group, the ids of the topics for which the hold was placed since `beginRound`, joined by commas. */
   readonly #placed = new Map<number, string>()
   #timer: Timer | undefined
   #isClosed = false
@@ -37,7 +40,7 @@ export class BackupHold {
     this.id = id
   }
 
-  /** The next `place` asks each group again. */
+  /** Makes the next `place` ask each group again. */
   beginRound(): void {
     this.#placed.clear()
   }
@@ -56,13 +59,15 @@ export class BackupHold {
     await Promise.all(placing)
   }
 
-  /** Releases it in the background. Where that fails, it expires. */
+  /** Releases the hold in the background. Where that fails, it expires. */
   close(): void {
     if (!this.#isClosed && this.#timer !== undefined) this.#tellAll('release')
     this.leave()
   }
 
-  /** It stays until it expires, for another holder of the same id. */
+  /**
+   * Stops the renewals without a release. The hold stays until it expires, so that another holder of the same id can continue it.
+   */
   leave(): void {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -89,7 +94,7 @@ export class BackupHold {
     })
   }
 
-  /** Also the children of splits, which have inherited the hold. */
+  /** Sends a step to all groups in the background, including the children of splits, which have inherited the hold. */
   #tellAll(step: HoldQuestion['step']): void {
     const { table, holds } = this.#options
     const kept = this.#keptTopics()
@@ -102,7 +107,10 @@ export class BackupHold {
     }
   }
 
-  /** By group. A topic with retention would lose its records anyway, and could fill the disk with them. */
+  /**
+   * Returns, by group, the ids of the topics whose deleted records the hold keeps. Topics with retention are left out: they would
+   * lose their records anyway, and could fill the disk with them.
+   */
   #keptTopics(): ReadonlyMap<number, readonly string[]> {
     const kept = new Map<number, string[]>()
     for (const { id, partitions, configuration } of this.#options.table.topics) {

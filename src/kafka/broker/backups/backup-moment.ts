@@ -43,7 +43,7 @@ interface Hold {
   readonly term: number
   readonly slots: ReadonlySet<number> | undefined
   readonly untilMs: number
-  /** These transactions may still end. */
+  /** The transactions that were decided before the hold began. Only these may get their markers while it lasts. */
   readonly decided: ReadonlySet<number>
 }
 
@@ -51,15 +51,16 @@ interface Hold {
 const holdMsMax = 3_000
 const holdsMax = 1_000
 const slotsPerCall = 8
-/** No log reaches it. It stands for that of an offline coordinator, so that the markers of its transactions count. */
+/** A log index that no log reaches. An offline coordinator is given this index, so that all markers of its transactions count. */
 const unknownIndex = 2 ** 45
 
 /**
  * Chooses the moment of a backup among the coordinators.
  *
- * Coordinators are read at different times, so that the offsets of a transaction, or another one that has read its records,
- * could be in a backup that aborts it. So each first holds back the outcomes that it decides from now on. When all have ended
- * the earlier ones, their offsets are read. The holds last for a few round trips. An increment cuts its keys within them.
+ * Coordinators are read at different times. So a backup that aborts a transaction could still contain its offsets, or another
+ * transaction that has read its records. To prevent that, each coordinator first holds back the outcomes that it decides from
+ * then on. When all have ended the earlier ones, their offsets are read. The holds last for a few round trips. An increment cuts
+ * its keys within them.
  *
  * `take` needs no hold if the only coordinator has a replica on this node: it reads that one in one turn.
  *
@@ -72,7 +73,7 @@ export class BackupMoments {
   readonly #released: () => void
   readonly #holds = new Map<string, Hold>()
   #lastHold = 0
-  /** The question has the offline groups. */
+  /** Places a hold on a coordinator. The request lists the offline groups. */
   readonly #hold: Ask<readonly number[], Held>
   readonly #awaitEnded: Ask<Unfinished['ending'], void>
   readonly #readRows: Ask<readonly number[], BackupRow[]>
@@ -113,7 +114,10 @@ export class BackupMoments {
     return this.#coordinators.slotsIn(coordinator)
   }
 
-  /** Errors: those of `Ask`; `leader-changed` if a coordinator has changed meanwhile. */
+  /**
+   * Returns the state of all coordinators at one moment. Errors: those of `Ask`; `leader-changed` if a coordinator changes
+   * meanwhile.
+   */
   async take(leftMs: () => number): Promise<Moment> {
     const first = this.#groups.near(firstGroupNumber)
     await first?.catchUp(leftMs())
@@ -126,7 +130,7 @@ export class BackupMoments {
     return await this.takeAndHold(leftMs, async () => undefined)
   }
 
-  /** Runs `work` after the offsets are read, and before any client learns of a later outcome. Errors: those of `take`. */
+  /** Like `take`, and runs `work` after the offsets are read and before any client learns of a later outcome. */
   async takeAndHold(
     leftMs: () => number,
     work: () => Promise<void>,
@@ -194,7 +198,7 @@ export class BackupMoments {
     const unfinished = unfinishedIn(log)
     const { slots } = log.coordinator
     const decided = new Set(unfinished.ending.map(([, number]) => number))
-    // No other node has this term of the group.
+    // The id is unique, because no other node leads the group in this term.
     const hold = `${coordinator} ${term} ${++this.#lastHold}`
     this.#holds.set(hold, { coordinator, term, slots, untilMs: nowMs + holdMsMax, decided })
     const ending = unfinished.ending.filter(
@@ -214,7 +218,10 @@ export class BackupMoments {
     return needed.some((number) => groups.includes(number))
   }
 
-  /** Returns whether the hold has lasted until now. Another leader or the child of a split would not know it. */
+  /**
+   * Releases a hold, and returns whether it has lasted until now. It has not after a change of the leader or a split, because the
+   * new leader or the child does not know it.
+   */
   async #releaseHere(replica: Replica, id: string, timeoutMs: number): Promise<boolean> {
     const hold = this.#holds.get(id)
     this.#holds.delete(id)
@@ -249,7 +256,7 @@ export function awaitEnded(replica: Replica, ending: Unfinished['ending'], timeo
     const transaction = replica.log.transaction(transactionalId)?.transaction
     return transaction?.number !== number || !isEnding(transaction)
   }
-  // While a snapshot replaces the state, the log is empty and knows no transaction.
+  // The index is checked, too: while a snapshot replaces the state, the log is empty, and every transaction would seem ended.
   const { appliedIndex } = replica.log
   return replica.waitApplied(
     () => replica.log.appliedIndex >= appliedIndex && ending.every(hasEnded),
@@ -257,7 +264,10 @@ export function awaitEnded(replica: Replica, ending: Unfinished['ending'], timeo
   )
 }
 
-/** `isWanted` gets the names of consumer groups. The offsets of those `transactions` that are committing count already. */
+/**
+ * Returns the rows of the consumer groups that `isWanted` accepts. They include the offsets of those `transactions` that are
+ * committing.
+ */
 function rowsOf(
   log: EventLog,
   isWanted: (group: string) => boolean,

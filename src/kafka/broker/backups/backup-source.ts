@@ -42,7 +42,7 @@ interface Responder {
 }
 
 export interface SavedPartition {
-  /** Its `isCompacted` does not consider the policy of the topic. */
+  /** The row of the partition. Its `isCompacted` only says whether a segment is compacted, whatever the policy of the topic. */
   readonly row: PartitionRow
   readonly shares: readonly BackupRow[]
   /** The numbers of its compacted files. Each compaction of a segment gives its file another one. */
@@ -53,7 +53,7 @@ export interface SavedPartition {
 interface ReplicaBounds {
   /** The row has the aborted transactions from here on. */
   readonly knownStart: number
-  /** No replica compacts beyond it without knowing of a later command. */
+  /** No replica compacts beyond this offset unless it has applied a later command. */
   readonly compactableEnd: number
   /** Before this offset, no two records have the same key. */
   readonly cleanEnd: number
@@ -64,7 +64,10 @@ interface ReplicaBounds {
 /** `from` is the node that makes the backup, in hex. Deliveries with a name after `keysPlace` are newer than the saved keys. */
 type PartitionsQuestion = Reader & { readonly from: string; readonly keysPlace?: string | undefined }
 
-/** An increment reads only records that are not compacted. Other backups read only the compacted `files` that they know. */
+/**
+ * What a read demands of compaction. An increment reads only records that are not compacted. Other backups read only those
+ * compacted files whose numbers are in `files`.
+ */
 interface ReadCondition extends Reader {
   readonly files: readonly unknown[]
 }
@@ -79,8 +82,8 @@ const readTimeoutMs = 10_000
  */
 export class BackupSource {
   /**
-   * With everything that was acknowledged before. It lacks partitions whose late deliveries the replica does not know. From then
-   * on, a hold protects the replica.
+   * Describes partitions with everything that was acknowledged before the call, and makes sure that a hold protects the replica
+   * from then on. A replica that does not know the offsets of the deliveries after `keysPlace` returns no partitions.
    */
   readonly partitions: AskPartitions<PartitionsQuestion, { pause: Responder; partitions: SavedPartition[] }>
   readonly position: Ask<null, { readonly index: number; readonly term: number }>
@@ -116,8 +119,8 @@ export class BackupSource {
   }
 
   /**
-   * Errors: those of `PartitionGroup.read` and `NodeRpc.call`; `leader-changed` if the node fails the condition, or does not
-   * have all records up to `end`.
+   * Reads batches from the replica on `node`. Errors: those of `PartitionGroup.read` and `NodeRpc.call`; `leader-changed` if the
+   * node fails the condition, or does not have all records up to `end`.
    */
   async read(
     node: NodeId,

@@ -18,16 +18,16 @@ interface ReplicaHoldsOptions {
 
 export type HoldQuestion = Omit<HoldRequest, 'step'> & { readonly step: HoldRequest['step'] | 'release' }
 
-/** Who reads a replica. */
+/** The backup that reads a replica. */
 export interface Reader {
   readonly hold?: string | undefined
-  /** Undefined: it reads whole partitions. */
+  /** The id of the increment. Undefined for a backup that reads whole partitions. */
   readonly increment?: string | undefined
 }
 
 interface LocalHold {
   untilMs: number
-  /** By group: the increment for which it has last advanced. */
+  /** By group, the increment for which the hold was last advanced. */
   readonly increments: Map<number, string | undefined>
 }
 
@@ -37,7 +37,7 @@ const breakMsMax = 5_000
 
 /** The holds in the replicas of this node: it places them for backups, and breaks them when its disk cannot afford them. */
 export class ReplicaHolds {
-  /** Errors: those of `Ask` and of `PartitionGroup.propose`. */
+  /** Places, renews or releases a hold in a group. Errors: those of `Ask` and of `PartitionGroup.propose`. */
   readonly ask: Ask<HoldQuestion, void>
   readonly #options: ReplicaHoldsOptions
   readonly #freeAtLeader: Ask<null, void>
@@ -51,7 +51,7 @@ export class ReplicaHolds {
     })
   }
 
-  /** Places a local hold unless the group has the reader's own. */
+  /** Places a local hold, unless the group has the reader's replicated one. */
   protect({ log, number }: Replica, reader: Reader): void {
     if (log.holds.all.has(reader.hold ?? '')) return
     const id = localIdOf(reader)
@@ -71,7 +71,7 @@ export class ReplicaHolds {
 
   /**
    * Ends the local holds that have expired. Breaks all holds if they take more than half of the space that would be free without
-   * them. On a short disk it breaks those that keep any deleted segment, and the compactor ignores the others.
+   * them. When the disk is nearly full, it breaks those that keep any deleted segment, and the compactor ignores the others.
    */
   async check(): Promise<void> {
     const { time, disk, dataDirectory, replicas, isDiskShort } = this.#options
@@ -85,7 +85,8 @@ export class ReplicaHolds {
     const isTooMuch = total > 0 && total > (await disk.freeBytes(dataDirectory).catch(() => 0))
     const isShort = isDiskShort()
     const breaking = costs.map(async ({ group, bytes }) => {
-      // A full replica proposes nothing, and may not know what has been deleted. After an error, the next check tries again.
+      // The leader is asked, because a replica with a full disk can propose nothing, and may not know what has been deleted.
+      // After an error, the next check tries again.
       if (isShort) await this.#freeAtLeader(group.number, null, breakMsMax)
       if (isTooMuch ? bytes > 0 : isShort && group.log.holds.bytes > 0) await this.#break(group)
     })
@@ -93,7 +94,10 @@ export class ReplicaHolds {
       if (result.status === 'rejected' && !isQuorateError(result.reason)) throw result.reason
   }
 
-  /** Of the deleted segments that holds keep, and of the closed ones that compacted topics have got under them. */
+  /**
+   * Returns the disk space that holds cost: the deleted segments that they keep, and the closed segments of compacted topics that
+   * were appended under them.
+   */
   #bytesOf({ log }: Replica): number {
     if (log.holds.all.size === 0) return 0
     const sinceMs = Math.min(...Array.from(log.holds.all.values(), (hold) => hold.sinceMs))
@@ -112,7 +116,7 @@ export class ReplicaHolds {
     this.#options.logger.log('warn', 'backup-hold-broken', { group: number, bytes: this.#bytesOf(replica) })
     log.releaseLocally([...log.holds.all.keys()])
     const holds = [...log.holds.all.keys()]
-    // Files are removed after an entry.
+    // Local holds need an empty command, because files are removed only after an entry is applied.
     if (holds.length === 0) await replica.propose({ kind: 'trim', trims: [] }, 'trimmed', breakMsMax)
     else await replica.propose({ kind: 'release', holds }, 'done', breakMsMax)
   }
@@ -133,7 +137,7 @@ async function change(
   if (hold !== undefined) await replica.propose({ kind: 'hold', ...hold }, 'done', timeoutMs)
 }
 
-/** Saves share one, because they do not release it. */
+/** Returns the id of a reader's local hold. All full saves share one, because they never release it. */
 function localIdOf({ hold = '', increment }: Reader): string {
   return increment === undefined ? 'local saves' : `local increments ${hold}`
 }

@@ -24,7 +24,7 @@ interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self'>, Pick<Ba
   readonly time: Time
   readonly table: TopicTable
   readonly moments: Pick<BackupMoments, 'take' | 'takeAndHold' | 'slotsIn'>
-  /** Resolves when the records of all transactions on keys that this node knows are in their partitions. */
+  /** Resolves when the records of all etcd transactions that this node knows are in their partitions. */
   drainOutbox(timeoutMs: number, offline: readonly number[]): Promise<void>
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
   producerId(timeoutMs: number): Promise<number>
@@ -36,7 +36,7 @@ interface Source {
   readonly files: readonly number[]
   readonly end: number
   readonly compactedEnd: number
-  /** The aborted transactions before it are unknown. */
+  /** The aborted transactions before this offset are unknown. */
   readonly knownStart: number
   /** In all replicas that were read, no two records before this offset have the same key. */
   readonly cleanEnd: number
@@ -46,7 +46,7 @@ type Described = SavedPartition & { readonly node: NodeId }
 
 export interface Increment {
   readonly id: string
-  /** The same for all increments of a series. */
+  /** The hold, which all increments of a series share. */
   readonly hold: BackupHold
 }
 
@@ -56,22 +56,25 @@ interface Reading {
   readonly hold: BackupHold
   /** These groups are left out, so nothing waits for them. */
   readonly offline: readonly number[]
-  /** These may have a local hold for it. */
+  /** The nodes that may have a local hold for this backup. */
   readonly nodes: Set<NodeId>
   readonly sources: Map<PartitionName, Source>
 }
 
-/** Fixes the moment of the keys, anew at each call. Returns its place in the log of group 0, as the name of a delivery. */
+/**
+ * Fixes the moment at which the keys are saved, anew at each call. Returns its position in the log of group 0, in the form of the
+ * name of a delivery.
+ */
 type CutKeys = () => Promise<string>
 
 type Describe = (reading: Reading, leftMs: () => number) => Promise<readonly BackupRow[]>
 
-/** The caller must call `close`. */
+/** The topics as of one moment, open for reading. The caller must call `close`. */
 export interface OpenTopics {
   readonly rows: readonly BackupRow[]
   /** The entries of the schema registry, which `rows` lacks. */
   readonly registry: readonly CatalogEntry[]
-  /** What `rows` lacks besides. */
+  /** The groups that could not be read, whose partitions and consumer groups `rows` lacks. */
   readonly offline: readonly OfflineGroup[]
   /** See `TopicBackups.read`. */
   read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined>
@@ -79,7 +82,7 @@ export interface OpenTopics {
 }
 
 interface OpenOptions {
-  /** Without it, the caller must have saved the keys before. */
+  /** Fixes the moment of the keys. Without it, the caller must have saved the keys before. */
   readonly cutKeys?: CutKeys
   readonly offline?: readonly number[] | undefined
 }
@@ -88,7 +91,10 @@ interface RowOptions {
   readonly keysPlace?: string | undefined
   /** The partitions after their hold was placed, and before the moment. Undefined: no compacted records are read. */
   readonly before?: ReadonlyMap<PartitionName, Described> | undefined
-  /** Its rows allow for the compaction of every replica. An increment would then save the partitions anew. */
+  /**
+   * True for a full save, whose rows allow for the compaction of any replica. With such rows, an increment would save the
+   * partitions anew.
+   */
   readonly isSave?: boolean
 }
 
@@ -117,7 +123,7 @@ const changeCodes = [
  * Gives the topics of the cluster to a backup, from the replicas that `GroupAccess` uses. Its moment is chosen so that nothing
  * belongs to it only in part:
  *
- * 1. The records of all transactions on keys that had happened when `open` was called are in their partitions.
+ * 1. The records of all etcd transactions that had happened when `open` was called are in their partitions.
  * 2. The offsets of consumer groups are read, together with the transactions that are still undecided. The others get their
  *    markers before the ends of the partitions are read. The restore aborts the undecided ones everywhere.
  * 3. A hold stops compaction before that. Otherwise a value could be missing because a newer one has replaced it that is not in
@@ -127,15 +133,15 @@ const changeCodes = [
  *
  * Each read checks rules 3 and 4, so a backup fails if it has lost its hold and needs it. Any replica that passes can take over.
  *
- * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it. It also
- * names the records of transactions on keys that came too late for rule 1, so that a restore leaves them out. It cuts the keys
- * after rule 2, while the coordinators hold back later outcomes. So a saved offset has the keys that its consumer wrote before.
+ * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it. It also names
+ * the records of etcd transactions that came too late for rule 1, so that a restore leaves them out. It cuts the keys after rule
+ * 2, while the coordinators hold back later outcomes. So a saved offset has the keys that its consumer wrote before.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
   readonly #self: NodeId
   readonly #source: BackupSource
-  /** Those of `open`, oldest first. */
+  /** The backups that `open` has opened, oldest first. */
   readonly #saves = new Set<Reading>()
   #holdCount = 0
 
@@ -145,7 +151,7 @@ export class TopicBackups {
     this.#source = new BackupSource({ ...options, self: this.#self })
   }
 
-  /** Of all partition groups that this node knows. */
+  /** The numbers of all partition groups that this node knows. */
   get groupNumbers(): readonly number[] {
     return this.#options.catalog
       .entries(groupPrefix)
@@ -157,13 +163,16 @@ export class TopicBackups {
     await this.#source.position(number, null, timeoutMs)
   }
 
-  /** The caller must close or leave it. Without an id, it gets one that no other hold has. */
+  /** Returns a hold, which the caller must close or leave. Without `id`, it gets one that no other hold has. */
   newHold(id?: string): BackupHold {
     const own = `${formatId(this.#self)} ${Math.round(this.#options.time.wallMs())} ${++this.#holdCount}`
     return new BackupHold(this.#options, id ?? own)
   }
 
-  /** The caller must call `close`. Errors: `format-unsupported`, `leader-changed`, those of `Catalog.confirm` and of `Ask`. */
+  /**
+   * Opens a full save, and returns its rows. The caller must call `close`. Errors: `format-unsupported`, `leader-changed`, those
+   * of `Catalog.confirm` and of `Ask`.
+   */
   async open(
     timeoutMs: number,
     { cutKeys, offline = [] }: OpenOptions = {},
@@ -176,7 +185,10 @@ export class TopicBackups {
     return { rows: withEntries(rows, registry), close }
   }
 
-  /** Only the partitions and the catalog, as the increment finds them before it reads the keys. Its hold advances. */
+  /**
+   * Advances the hold of an increment, and returns only the rows of the partitions and of the catalog, as they are before the
+   * increment reads the keys.
+   */
   beginIncrement(
     increment: Increment,
     timeoutMs: number,
@@ -189,7 +201,10 @@ export class TopicBackups {
     })
   }
 
-  /** Without the increment, it stops compaction like `open`, so that all records can be read. */
+  /**
+   * Opens the topics for an increment. If `increment` is undefined, compaction stops as for `open`, so that all records can be
+   * read.
+   */
   openIncrement(
     increment: Increment | undefined,
     timeoutMs: number,
@@ -247,7 +262,7 @@ export class TopicBackups {
     return this.#read(saves, name, range)
   }
 
-  /** The first of the readings is the oldest, and so allows the least compaction. */
+  /** Reads under the conditions of the first of `readings`, which is the oldest and so allows the least compaction. */
   async #read(
     readings: readonly Reading[],
     name: PartitionName,
@@ -263,7 +278,7 @@ export class TopicBackups {
     throw new QuorateError('conflict', `${text}: save again`)
   }
 
-  /** Retention can remove records while they are read. The next attempt begins after them. */
+  /** Repeats a read whose records retention has removed meanwhile. The next attempt begins after them. */
   async #readRetained(
     reading: Reading,
     name: PartitionName,
@@ -316,7 +331,9 @@ export class TopicBackups {
     reading.sources.set(name, { ...source, node: next.node, files: next.files, cleanEnd })
   }
 
-  /** A partition that was not described can be read as long as nothing of it is compacted. */
+  /**
+   * Returns the source of a partition. One that was not described is read from this node, as long as nothing of it is compacted.
+   */
   #sourceOf({ sources }: Reading, name: PartitionName): Source {
     return (
       sources.get(name) ?? {
@@ -330,7 +347,7 @@ export class TopicBackups {
     )
   }
 
-  /** It lacks the partitions of deleted topics. */
+  /** Returns the descriptions of these partitions, except those of deleted topics. */
   async #describe(
     { increment, hold, nodes }: Reading,
     names: readonly PartitionName[],
@@ -374,10 +391,10 @@ export class TopicBackups {
     await drainOutbox(leftMs(), offline)
     const hasIds = hasGroups && !offline.includes(firstGroupNumber)
     const head = this.#headRow(moment.undecided, hasIds ? await producerId(leftMs()) : 0)
-    // The transactions of the moment may have used topics that were created just before.
+    // The catalog is confirmed again, because the transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
     const { used, rows } = await this.#topicRows(reading, leftMs, { keysPlace, before, isSave })
-    // After the partitions, so that each group is beyond all epochs and transactions in them.
+    // The positions are read after the partitions, so that each group is beyond all epochs and transactions in them.
     const positions = [...new Set([...this.#onlineNumbers(reading), ...used])].map(
       async (number): Promise<BackupRow> => ({
         kind: 'eventGroup',
@@ -402,7 +419,7 @@ export class TopicBackups {
     const moment = await moments.takeAndHold(
       leftMs,
       async () => {
-        // The catalog is in the group of the keys.
+        // The catalog and the keys are both in group 0, so this read barrier brings the keys up to date, too.
         await catalog.confirm(leftMs())
         keysPlace = await cutKeys?.()
       },
@@ -428,7 +445,7 @@ export class TopicBackups {
     const settings = savedPrefixes.flatMap((prefix) => catalog.entries(prefix))
     const { offline, sources } = reading
     const described = await this.#describe(reading, onlineNames(topics, offline), leftMs(), keysPlace)
-    // The partitions of a deleted topic look empty.
+    // The catalog is confirmed to tell deleted topics from empty ones: their partitions look the same.
     await catalog.confirm(leftMs())
     const rows: BackupRow[] = []
     const entries: SavedEntry[] = []
@@ -449,7 +466,8 @@ export class TopicBackups {
         used.add(row.eventGroup)
         return row.eventGroup
       })
-      // A split may be ahead of the catalog. The brokers that a client has chosen are not those of the new cluster.
+      // The groups are those that were read, because a split may be ahead of the catalog. Assignments are dropped, because the
+      // new cluster has other brokers.
       entries.push(topicChange({ ...topic, partitions, assignments: undefined, reassigned: undefined }, 0))
     }
     return { used, rows: [...withEntries(rows, [...entries, ...settings])] }
@@ -473,8 +491,8 @@ export class TopicBackups {
 }
 
 /**
- * Whether the records of another replica can follow those that were read. If it lacks a tombstone, these must not have the value
- * that the tombstone deleted.
+ * Whether the records of another replica can follow those that were read. If that replica has removed a tombstone, the records
+ * read so far must not contain the value that the tombstone deleted.
  */
 function canTakeOver(source: Source, { row, files, bounds }: Described): boolean {
   if (files.every((file) => source.files.includes(file))) return true

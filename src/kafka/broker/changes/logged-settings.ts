@@ -17,23 +17,24 @@ export interface LoggedSettingsOptions {
 }
 
 /**
- * The settings by which records may be deleted: no change of them is missing that was acknowledged before `bind`. A leader must
- * propose in the turn in which it reads them, and only for its own term. A later change then follows the deletion in the log.
+ * Settings that are current enough to delete records by: they include every change that was acknowledged before `bind`. A leader
+ * must propose the deletion in the turn in which it reads them, and only for its own term. A later change then follows the
+ * deletion in the log.
  */
 export interface BindingSettings {
-  /** Undefined: this node knows no such topic. */
+  /** Returns the configuration of a topic, or undefined if this node knows no such topic. */
   configurationOf(topicId: string): TopicConfiguration | undefined
 }
 
 /** Changes from before this cluster version are only in the catalog. A stored catalog from that time can lack some of them. */
 const loggedSinceVersion = 6
 
-/** The settings of a consumer group that the leaders of partitions follow. */
+/** The prefixes of the group settings that the leaders of partitions need. */
 const sharePrefixes: readonly string[] = ['share.', 'errors.deadletterqueue.', '@dead-letters.']
 
 /**
- * The settings of topics and share groups in the logs of partition groups. A change is acknowledged only when these have it, so
- * a replica follows it however old the catalog of its node is. Of a row and the catalog, the higher version counts.
+ * The settings of topics and share groups in the logs of partition groups. A change is acknowledged only when these have it, so a
+ * replica follows it however old the catalog of its node is. Where a log and the catalog differ, the higher version counts.
  */
 export class LoggedSettings {
   readonly #options: LoggedSettingsOptions
@@ -42,7 +43,10 @@ export class LoggedSettings {
     this.#options = options
   }
 
-  /** Errors: those of a read barrier, in the group or in the core. */
+  /**
+   * Catches up, and returns the settings by which records may be deleted. Errors: those of a read barrier, in the group or in the
+   * core.
+   */
   async bind(replica: Pick<Replica, 'catchUp'>, timeoutMs: number): Promise<BindingSettings> {
     const { nodes, catalog, table } = this.#options
     if (nodes.clusterVersion < loggedSinceVersion) await catalog.confirm(timeoutMs)
@@ -50,7 +54,10 @@ export class LoggedSettings {
     return { configurationOf: (id) => table.topicById(id)?.configuration }
   }
 
-  /** The settings of a share group in the partitions of this replica. Its other settings may be missing. */
+  /**
+   * Returns the settings of a share group for the partitions of this replica. Those without one of `sharePrefixes` may be
+   * missing.
+   */
   ofShareGroup(replica: Pick<Replica, 'log'> | undefined, group: string): Configuration {
     const { groupConfigurations } = this.#options
     const row = replica?.log.settings.get(shareSettingsPrefix + group)
@@ -85,8 +92,8 @@ export class LoggedSettings {
   }
 
   /**
-   * The names of the rows that differ from this node's catalog. A split may have left them where no change reaches them, a
-   * forced new cluster may have lost their change, or the catalog is late.
+   * Returns the names of the settings in the log that differ from this node's catalog. A split may have left them where no change
+   * reaches them, a forced new cluster may have lost their change, or the catalog lags.
    */
   doubtful({ log }: Pick<Replica, 'log'>): readonly string[] {
     const { table, groupConfigurations } = this.#options

@@ -52,8 +52,9 @@ export class TopicChanges {
   }
 
   /**
-   * Returns the topic for this content, which is hidden until `finishRestore`. One commit deletes the topic that it replaces and
-   * takes its name, so no client can create one in between. Errors: `conflict`, those of `create`.
+   * Creates the topic for a restore, or returns the one that an earlier attempt created. It is hidden until `finishRestore`. One
+   * commit deletes the topic that it replaces and takes its name, so no client can create one in between. Errors: `conflict`,
+   * those of `create`.
    */
   async beginRestore(
     wanted: NewTopic,
@@ -71,12 +72,14 @@ export class TopicChanges {
       if (action === 'continue' || action === 'nothing') return { value: old, changes: [] }
       return this.#planCreation(wanted, { id, restore: { source: restore.source, isRunning: true } }, old)
     })
-    // Until then, a leader that is cut off could acknowledge records for the replaced topic.
+    // Until all groups have the deletion, a leader that is cut off could acknowledge records for the replaced topic.
     await unfinished.finish(topicChangeName(name), leftMs())
     return topic
   }
 
-  /** Shows the topic that `find` returns. Errors: those of `find` and of `Catalog.update`. */
+  /**
+   * Ends the restore of the topic that `find` returns, which makes it visible. Errors: those of `find` and of `Catalog.update`.
+   */
   finishRestore(find: () => Topic, timeoutMs: number): Promise<void> {
     const { catalog, table } = this.#options
     return catalog.update(timeoutMs, () => {
@@ -87,7 +90,10 @@ export class TopicChanges {
     })
   }
 
-  /** `plan` gets a new id. It runs again after the last change of this name, if its value is undefined. */
+  /**
+   * Commits `plan`, which gets a new topic id. If its value is undefined, waits for the unfinished change of this name and plans
+   * again.
+   */
   async #create(
     name: string,
     timeoutMs: number,
@@ -105,7 +111,10 @@ export class TopicChanges {
     }
   }
 
-  /** Its value is undefined while a group may still take a deleted topic for the one of this name. */
+  /**
+   * Plans a new topic. The value is undefined while an earlier change of this name is unfinished, because a group may still take
+   * a deleted topic for the one with this name.
+   */
   #planCreation(
     { name, partitions: count, ...settings }: NewTopic,
     own: Pick<Topic, 'id' | 'restore'>,
@@ -134,7 +143,7 @@ export class TopicChanges {
   async delete(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
     const { table, unfinished } = this.#options
     const isRestoring = table.anyTopic(name)?.restore?.isRunning
-    // The deletion of the topic that it has replaced must not be overwritten.
+    // The restore may have replaced a topic. The unfinished deletion of that one must end first, or this one would overwrite it.
     if (isRestoring) await unfinished.finish(topicChangeName(name), timeoutMs)
     await this.#change(topicChangeName(name), timeoutMs, guard, () => ({
       value: undefined,
@@ -191,7 +200,10 @@ export class TopicChanges {
     })
   }
 
-  /** A share group may read any partition, so a change of its settings affects every group. */
+  /**
+   * Changes the settings of a group. A share group may read any partition, so a change of its settings affects every partition
+   * group.
+   */
   configureGroup(
     group: string,
     change: (configuration: Configuration) => Configuration,
@@ -209,7 +221,7 @@ export class TopicChanges {
     })
   }
 
-  /** A retry that changes nothing also waits for the unfinished change `name`. */
+  /** Commits `plan`, and waits until the groups have the unfinished change `name`. A retry that changes nothing waits, too. */
   async #change<T>(
     name: string,
     timeoutMs: number,

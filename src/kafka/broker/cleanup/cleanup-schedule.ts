@@ -49,7 +49,7 @@ export class CleanupSchedule {
     })
   }
 
-  /** Tells the runs to end, and resolves when they have. */
+  /** Tells the runs to end, and resolves when housekeeping and compaction have. */
   stop(): Promise<unknown> {
     this.#isStopped = true
     return Promise.all([this.#housekeeping, this.#compacting])

@@ -22,17 +22,17 @@ export interface CompactorOptions {
   readonly dataDirectory: string
   groups(): Iterable<PartitionGroup>
   readonly settings: Pick<LoggedSettings, 'bind'>
-  /** Only a hint for where there is work. */
+  /** Looks up a topic in a catalog that may be stale, so it only tells where there may be work. */
   topicById(id: string): Topic | undefined
   isDiskShort(): boolean
   isStopped(): boolean
 }
 
-/** With 24 bytes for a slot, and a quarter of the slots free, this takes 48 MiB. */
+/** The size of the table of newest offsets. With 24 bytes for a slot, and a quarter of the slots free, it takes 48 MiB. */
 const keysMax = 1_500_000
 /** Other callbacks of the event loop run after this many partitions. */
 const partitionsPerTurn = 1_000
-/** The disk also has to have space for the log. */
+/** Compaction needs this many times its largest segment as free space, because the log needs space, too. */
 const freeShareMin = 2
 const bindMsMax = 5_000
 const retryMs = 5 * 60 * 1_000
@@ -47,9 +47,9 @@ interface Candidate {
 /**
  * Compacts the partitions of this node, one at a time, the dirtiest first.
  *
- * Each member does that with its own files, as Kafka's replicas do. The state machine knows nothing of it, so members may be
- * differently far, and compressed records need not have the same bytes everywhere. If the leader compacted for all, it would have
- * to send everything again that is left.
+ * Each member does that with its own files, as Kafka's replicas do. The state machine knows nothing of it, so members may have
+ * compacted up to different offsets, and compressed records need not have the same bytes everywhere. If the leader compacted for
+ * all, it would have to send everything again that is left.
  */
 export class Compactor {
   readonly #options: CompactorOptions
@@ -90,7 +90,7 @@ export class Compactor {
     }
   }
 
-  /** Undefined: they are not known now. */
+  /** Returns the current settings, or undefined if they cannot be confirmed in time. */
   async #bind(group: PartitionGroup): Promise<BindingSettings | undefined> {
     try {
       return await this.#options.settings.bind(group, bindMsMax)
@@ -133,23 +133,28 @@ export class Compactor {
     )
   }
 
-  /** 0: nothing is compacted. A short disk counts more than a backup, which notices what it has lost. */
+  /**
+   * Returns the group clock before which segments may be compacted; with 0, none may. Holds are ignored when the disk is nearly
+   * full: that matters more than a backup, which notices what it has lost.
+   */
   #compactableBeforeMs({ log }: PartitionGroup): number {
     return this.#options.isDiskShort() ? Number.POSITIVE_INFINITY : log.holds.compactableBeforeMs
   }
 
-  /** Returns false if nothing is due. */
+  /** Compacts a partition once. Returns false if nothing was due or possible, so that the caller does not try again. */
   async #compact(candidate: Candidate, settings: BindingSettings): Promise<boolean> {
     const { disk, time, logger, dataDirectory } = this.#options
     const { group, partition, topic } = candidate
     if (settings.configurationOf(topic.id) !== topic.configuration) return false
-    // After a split this group knows no aborted transactions of the partition, while the files are still here.
+    // Each use checks that the partition is still here: after a split, this group no longer knows its aborted transactions,
+    // although the files have not left yet.
     const log = (): EventLog => {
       group.requireOwn(partition)
       return group.log
     }
     const plan = this.#plan(candidate)
-    // The values in held segments would outlive their tombstones, and a start refuses such files.
+    // Nothing is compacted while a hold keeps deleted segments: their values would outlive their tombstones, and a start refuses
+    // such files.
     if (!plan.isDue || log().holds.recordsOf(partition)?.segments[0] !== undefined) return false
     const needed = freeShareMin * Math.max(...plan.segments.map(({ bytes }) => bytes), 0)
     if (needed > (await disk.freeBytes(dataDirectory))) {

@@ -11,16 +11,16 @@ export interface HousekeepingOptions {
   readonly logger: Logger
   groups(): Iterable<PartitionGroup>
   readonly settings: Pick<LoggedSettings, 'bind' | 'learn' | 'doubtful'>
-  /** Only a hint for where there is work. */
+  /** Looks up a topic in a catalog that may be stale, so it only tells where there may be work. */
   topicById(id: string): Topic | undefined
   confirmTopics(timeoutMs: number): Promise<ConfirmedTopics>
   isStopped(): boolean
 }
 
 const timeoutMs = 5_000
-/** Partitions in one command. */
+/** One command names at most this many partitions. */
 const partitionsMax = 1_000
-/** Other callbacks of the event loop run after this many. */
+/** Other callbacks of the event loop run after this many committed offsets. */
 const offsetsPerTurn = 5_000
 
 /** Deletes expired records, and the partitions of deleted topics. Only the leader of a group does that, with commands. */
@@ -86,7 +86,7 @@ async function dropOrphans(group: PartitionGroup, options: HousekeepingOptions):
     options.topicById(topicIdOf(partition)) === undefined
   const candidates = (await partitionsOf(group, options.time)).filter(isOrphan)
   if (candidates.length === 0) return
-  // A node that is behind may not know a new topic yet. Its partitions were created after it, so this read finds it.
+  // A node that lags may not know a new topic yet. The topic was created before its partitions, so a confirmed catalog has it.
   const topics = await options.confirmTopics(timeoutMs)
   const orphans = candidates.filter((partition) => topics.isDeleted(topicIdOf(partition)))
   await proposeInParts(orphans, async (partitions) => {

@@ -1,4 +1,4 @@
-/** A group clock ignores a jump of the wall clock, so that a wrong clock deletes nothing. The jump of a test must count. */
+/** A group clock ignores a jump of the wall clock, so that a wrong clock deletes nothing. This file makes a test's jump count. */
 import { isQuorateError } from '../../../base/util/index.ts'
 import { clockSteps } from '../../state/index.ts'
 import { type Topic, topicIdOf } from '../contract/index.ts'
@@ -24,14 +24,14 @@ export async function countSkippedTime(
         await Promise.all(times.map((timeMs) => group.tickAt(timeMs, timeoutMs)))
       }
     } catch (error) {
-      // The time without a leader does not count.
+      // A group that loses its leader is left as it is, since time without a leader never counts.
       if (!isQuorateError(error)) throw error
     }
   }
   await Promise.all(Array.from(groups, count))
 }
 
-/** After this time, all records of the group that can expire have expired. */
+/** Returns the time after which all records of the group that can expire have expired. */
 function longestStayMs({ log }: PartitionGroup, topicById: (id: string) => Topic | undefined): number {
   let longestMs = 0
   for (const name of log.partitions()) {

@@ -12,7 +12,7 @@ export interface BacklogsOptions {
   readonly traffic: Traffic
   readonly committed: Pick<CommittedOffsets, 'placesIn' | 'confirm'>
   readonly settings: Pick<LoggedSettings, 'bind'>
-  /** Error: `not-leader`. */
+  /** Returns the partition's group. Error: `not-leader` unless this node leads it. */
   leaderOf(topic: Topic, partition: number): LeadingGroup
 }
 
@@ -30,14 +30,14 @@ const silentMsMax = 10 * 60 * 1_000
 const checkMs = 100
 /** A producer waits this long for the settings. Its batch is stored also if nothing can be dropped. */
 const bindMsMax = 500
-/** After a wait in vain, nothing is dropped for this time, so that not every batch waits. */
+/** After such a wait has failed, nothing is dropped for this time, so that not every batch waits. */
 const bindPauseMs = 5_000
 const partitionsMax = 10_000
 
-/** A group as it was when it was last looked at. */
+/** A consumer group or share group at the last check of a partition. */
 interface Reader {
   readonly commit: unknown
-  /** When it committed this, or still had nothing to read. */
+  /** The last time at which the group committed, or had nothing to read. */
   readonly activeMs: number
 }
 
@@ -53,7 +53,7 @@ export class Backlogs implements BacklogStore {
   readonly #options: BacklogsOptions
   readonly #readers = new Map<string, Readers>()
   readonly #drops = new Map<string, Promise<void>>()
-  /** By partition group: the end of its pause. */
+  /** By partition group, the time at which its `bindPauseMs` ends. */
   readonly #bindFromMs = new Map<number, number>()
 
   constructor(options: BacklogsOptions) {
@@ -74,7 +74,7 @@ export class Backlogs implements BacklogStore {
 
   async drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void> {
     const name = partitionName(topic, partition)
-    // Two at the same time would count records twice.
+    // Only one drop runs for a partition: two at the same time would count the dropped records twice.
     const running = this.#drops.get(name)
     if (running !== undefined) {
       await running
@@ -100,7 +100,7 @@ export class Backlogs implements BacklogStore {
     // Records that were committed a moment ago must not count as dropped.
     await committed.confirm(name, 0)
     const settings = await this.#bind(leaderOf(topic, partition))
-    // The caller has taken the limit from `topic`.
+    // The caller has taken `bytesMax` from the configuration of `topic`, so that must still be the current one.
     if (settings?.configurationOf(topic.id) !== topic.configuration) return
     const group = leaderOf(topic, partition)
     const state = group.partition(name)
@@ -113,7 +113,7 @@ export class Backlogs implements BacklogStore {
     traffic.dropped(topic, startOffset - first)
   }
 
-  /** Undefined: they are not known now. */
+  /** Returns the current settings, or undefined if they cannot be confirmed in time. */
   async #bind(group: LeadingGroup): Promise<BindingSettings | undefined> {
     const { time, settings } = this.#options
     if (time.monotonicMs() < (this.#bindFromMs.get(group.number) ?? 0)) return undefined

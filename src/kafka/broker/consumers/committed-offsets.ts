@@ -14,41 +14,44 @@ import {
 export interface Place {
   readonly group: string
   readonly offset: number
-  /** Another value after each commit. */
+  /** A token that changes with each commit. */
   readonly commit: unknown
-  /** How old the commit is, as far as a node knows that has not seen it happen. */
+  /** The age of the commit by the group clock, for a node that has not seen it happen. */
   readonly ageMs: number
 }
 
 /** The response of one coordinator. */
 interface Committed {
   readonly slots: readonly number[]
-  /** In the order of the partitions in the question. */
+  /** The positions of all groups, for each partition in the order of the request. */
   readonly places: readonly (readonly Place[])[]
 }
 
 interface Known {
   readonly askedMs: number
   readonly places: readonly Place[]
-  /** Each slot has responded at least once. */
+  /** The coordinator of each slot has responded at least once. */
   readonly isWhole: boolean
 }
 
 /** The coordinators are asked again after this time, while somebody needs the offsets. */
 const refreshMs = 250
-/** A caller waits for newer offsets than that. */
+/** `confirm` waits for a refresh if the offsets are older than this. */
 const staleMs = 2_000
 const askTimeoutMs = 1_000
 const partitionsPerCall = 1_000
 const partitionsMax = 20_000
 
-/** The committed offsets, for the leaders of their partitions. While a coordinator is silent, its last ones count. */
+/**
+ * A cache of the committed offsets, for the leaders of their partitions. While a coordinator does not respond, its last offsets
+ * count.
+ */
 export class CommittedOffsets {
   readonly #time: Pick<Time, 'monotonicMs'>
   readonly #groups: GroupAccess
   readonly #coordinators: Pick<Coordinators, 'numbers'>
   readonly #ask: Ask<readonly PartitionName[], Committed>
-  /** The one that was asked for last is last. */
+  /** The cached offsets by partition, the least recently refreshed first. */
   readonly #known = new Map<PartitionName, Known>()
   #running: Promise<void> = Promise.resolve()
   /** The next round, which begins after the running one. */
@@ -74,7 +77,10 @@ export class CommittedOffsets {
     }))
   }
 
-  /** As of a moment ago, after `confirm`. */
+  /**
+   * Returns the cached positions of the groups in a partition, and refreshes them in the background. Call `confirm` first to get
+   * all.
+   */
   placesIn(partition: PartitionName): Iterable<Place> {
     const only = this.#onlyCoordinator()
     if (only !== undefined) return placesIn(only, partition)

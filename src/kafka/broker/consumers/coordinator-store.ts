@@ -5,11 +5,14 @@ import type { Coordinators, Replica } from '../partitions/index.ts'
 
 type Listener = Parameters<GroupStore['onCoordinating']>[0]
 
-/** Enough for an election or a split. A follower that needs longer may be cut off, and its client is better served elsewhere. */
+/**
+ * How long a read of offsets waits for an election or a split. A follower that needs longer may be cut off, and its client is
+ * better served elsewhere.
+ */
 const patienceMs = 5_000
 const splitPollMs = 20
 
-/** A time in which this node leads a coordinator, and that has the same slots. */
+/** A period in which this node leads a coordinator, in one term and with the same slots. */
 interface Tenure {
   readonly replica: Replica
   readonly term: number
@@ -70,7 +73,7 @@ export class CoordinatorStore implements GroupStore {
       while (coordinators.isBetweenCoordinators(group) && this.#time.monotonicMs() < patienceEndMs)
         await sleep(this.#time, splitPollMs)
       const replica = coordinators.requireLocal(group)
-      // Otherwise a split has taken the group meanwhile, and its child may have accepted commits.
+      // The loop repeats if a split has moved the consumer group during the wait, because the child may have accepted commits.
       if (replica.number === caughtUp)
         return {
           committed: [...replica.log.committedOffsets(group)],
@@ -117,7 +120,10 @@ export class CoordinatorStore implements GroupStore {
     return this.#propose({ kind: 'saveGroup', group, state }, timeoutMs)
   }
 
-  /** The next coordinator reads the groups once, when its tenure begins. So no command of this one may come later. */
+  /**
+   * Proposes a command for the present term only. The next coordinator reads the groups once, when its tenure begins, so no
+   * command of this one may be applied later.
+   */
   async #propose(command: EventCommand & { readonly group: string }, timeoutMs: number): Promise<void> {
     const replica = this.#coordinators.requireLed(command.group)
     const { term } = this.#tenures.get(replica.number) ?? replica

@@ -3,7 +3,7 @@ import type { PartitionName, PartitionState, PlacedShare, SavedShare } from '../
 import { groupOf, partitionName, type ShareProgress, type ShareStore, type Topic } from '../contract/index.ts'
 import type { AskPartitions, GroupAccess, Replica } from '../partitions/index.ts'
 
-/** Its state is in hex. */
+/** A `ShareProgress` as it is sent between nodes, with its state in hex. */
 type SentProgress = Omit<ShareProgress, 'state'> & {
   readonly partition: PartitionName
   readonly state: string
@@ -19,7 +19,7 @@ export class PartitionShares implements ShareStore {
   /** Terms of the partition groups that this node leads. */
   readonly #terms = new Map<number, number>()
 
-  /** `replicas` returns those of this node. */
+  /** `replicas` returns the replicas on this node. */
   constructor(groups: GroupAccess, replicas: () => Iterable<Replica>) {
     this.#groups = groups
     this.#replicas = replicas
@@ -49,7 +49,7 @@ export class PartitionShares implements ShareStore {
     )
   }
 
-  /** Timers call it, also after the replica has moved away. */
+  /** Returns undefined, and does not throw, if the replica has moved away, because timers still call it then. */
   find(topic: Topic, partition: number, group: string): SavedShare | undefined {
     return this.#groups.local(groupOf(topic, partition))?.log.share(partitionName(topic, partition), group)
   }

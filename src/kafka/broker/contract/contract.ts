@@ -33,48 +33,54 @@ export interface Topic {
   readonly id: string
   /** The partition group of each partition. */
   readonly partitions: readonly number[]
-  /** Only what differs from the defaults. Names are those of Kafka, such as `retention.ms`. */
+  /** The settings that differ from the defaults. Names are those of Kafka, such as `retention.ms`. */
   readonly configuration: TopicConfiguration
-  /** A topic of this name was deleted not long ago, and its producers may continue here. */
+  /** A topic of this name was deleted not long ago, and its producers may continue their sequence numbers in this one. */
   readonly isSuccessor?: true
-  /** Without it, the topic is from release 0.3.0 or before, and `message.timestamp.after.max.ms` has no default. */
+  /**
+   * `message.timestamp.after.max.ms` has Kafka 4's default. Topics from release 0.3.0 or before lack the flag, and have no
+   * default limit.
+   */
   readonly limitsFutureTimes?: true
-  /** It comes from a backup. */
+  /** Set if the topic was, or is being, restored from a backup. */
   readonly restore?: TopicRestore | undefined
-  /** As its creator has asked for it. Its partitions may have more copies. Undefined: the default of the cluster. */
+  /**
+   * The replication factor that its creator asked for. Its partitions may have more copies. Undefined: the default of the
+   * cluster.
+   */
   readonly replicationFactor?: number | undefined
   /** The brokers that a client has chosen. */
   readonly assignments?: Assignments | undefined
-  /** The partitions that are on their way to these brokers, with the replicas that they had before. Never empty. */
+  /** The partitions that are being moved to their `assignments`, each with the replicas that it had before. Never empty. */
   readonly reassigned?: Assignments | undefined
 }
 
 /** Ids of brokers by partition, the preferred leader first. */
 export type Assignments = Readonly<Record<number, readonly number[]>>
 
-/** The caller has checked all fields. */
+/** A topic to create. The caller has checked all fields. */
 export interface NewTopic extends Pick<Topic, 'name' | 'configuration' | 'replicationFactor'> {
   readonly partitions: number
-  /** For all partitions, or for none. */
+  /** The brokers of all partitions. Undefined: the cluster chooses them. */
   readonly assignments?: Assignments | undefined
 }
 
 export type TopicConfiguration = Readonly<Record<string, string>>
-/** Names and values of something that has no defaults here. Values can be secrets. */
+/** The settings of a group, a broker or a quota, by name. The broker knows no defaults for them. Values can be secrets. */
 export type Configuration = Readonly<Record<string, string>>
 
 export interface PartitionLeader {
-  /** Undefined while there is none, or while it has not published its address. */
+  /** The leader. Undefined while there is none, or while it has not published its address. */
   readonly broker: BrokerAddress | undefined
   /** Kafka's leader epoch: the Raft term of the partition group. */
   readonly epoch: number
 }
 
-/** By the ids of their brokers. */
+/** The replicas of a partition, as ids of brokers. */
 export interface PartitionReplicas {
   /** The preferred leader comes first. */
   readonly replicas: readonly number[]
-  /** Those that are online and keep up with the leader. */
+  /** The replicas that are online and keep up with the leader. */
   readonly inSync: readonly number[]
 }
 
@@ -104,19 +110,19 @@ export interface FoundRecord {
  */
 export interface Broker {
   readonly clusterId: string
-  /** Undefined until the cluster knows the address of this node. */
+  /** The advertised address of this node. Undefined until the cluster knows it. */
   readonly address: BrokerAddress | undefined
   /** Waits for `address`. */
   registered(timeoutMs: number): Promise<BrokerAddress>
-  /** Also those that are down. */
+  /** Returns all brokers, including those that are down. */
   brokers(): readonly BrokerAddress[]
-  /** The ids of those that are down, as far as this node can tell. */
+  /** Returns the ids of the brokers that are down, as far as this node can tell. */
   offlineBrokers(): ReadonlySet<number>
-  /** The ids of those that take further replicas. */
+  /** Returns the ids of the brokers that can take further replicas. */
   assignableBrokers(): ReadonlySet<number>
-  /** The copies that these brokers can hold: the processes of one node hold one. */
+  /** Returns how many copies of a partition these brokers can hold. The processes of one node hold only one together. */
   copiesOn(brokers: Iterable<number>): number
-  /** Of a topic that is created without one. */
+  /** The replication factor of a topic that is created without one. */
   readonly defaultReplicationFactor: number
   /** The number of nodes that can hold a partition. */
   readonly replicationFactorMax: number
@@ -126,19 +132,24 @@ export interface Broker {
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
-  /** Until its restore has ended, the other methods do not know it. Its name is taken, and it can be deleted. */
+  /**
+   * Returns a topic whose restore is still running. The other reads do not show it, but its name is taken, and it can be deleted.
+   */
   restoringTopic(name: string): Topic | undefined
   /**
-   * Each change takes the `guard` of the client that has asked for it. Errors: `topic-exists`, those of `Group.propose`; with
-   * assignments those of `ReassignmentStore.change`.
+   * Creates a topic. Here and in all other changes, `guard` is that of the client that asked for the change. Errors:
+   * `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`.
    */
   createTopic(topic: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic>
   /**
-   * Like a change of settings, it resolves when all partition groups that it affects follow it. After `outcome-unknown` the
-   * catalog may have it, and the cluster then finishes it. Error: `topic-not-found`.
+   * Deletes a topic. Like a change of settings, it resolves when all affected partition groups have it in their logs. After
+   * `outcome-unknown` the deletion may be in the catalog, and the cluster then finishes it. Error: `topic-not-found`.
    */
   deleteTopic(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void>
-  /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
+  /**
+   * Raises the number of partitions to `partitions`. Errors: `topic-not-found`; `invalid-argument` if the topic has as many
+   * already.
+   */
   addPartitions(
     name: string,
     partitions: number,
@@ -146,7 +157,7 @@ export interface Broker {
     assignments?: Assignments,
     guard?: WriteGuard,
   ): Promise<Topic>
-  /** `change` may be called several times. Error: `topic-not-found`. */
+  /** Replaces the configuration by the result of `change`, which may be called several times. Error: `topic-not-found`. */
   configureTopic(
     name: string,
     change: (configuration: TopicConfiguration) => TopicConfiguration,
@@ -154,13 +165,16 @@ export interface Broker {
     guard?: WriteGuard,
   ): Promise<Topic>
 
-  /** Empty if the group has none. A group has a configuration independent of its members. */
+  /** Returns the configuration of a consumer group or share group, which exists independently of its members. It may be empty. */
   groupConfiguration(group: string): Configuration
-  /** For the leader of the partition: the settings of a share group, with every change that was acknowledged. */
+  /** Returns the settings of a share group. On the leader of the partition, they include every change that was acknowledged. */
   shareConfiguration(topic: Topic, partition: number, group: string): Configuration
-  /** By group, those that have one. The map is not changed later. */
+  /** Returns the configurations of all groups that have one, by group. The map is not changed later. */
   configuredGroups(): ReadonlyMap<string, Configuration>
-  /** `change` may be called several times. Error: `format-unsupported` if a later release has written the configuration. */
+  /**
+   * Replaces the configuration of a group by the result of `change`, which may be called several times. Error:
+   * `format-unsupported` if a later release has written the configuration.
+   */
   configureGroup(
     group: string,
     change: (configuration: Configuration) => Configuration,
@@ -170,7 +184,7 @@ export interface Broker {
   /** Calls `listener`, which must not throw, after configurations of groups changed. Returns the function that ends this. */
   onConfigured(listener: () => void): () => void
 
-  /** By the id of a broker, what clients have set for it. The empty name is the default for all. */
+  /** Returns what clients have configured for the broker with this id. The empty id has the defaults for all brokers. */
   brokerConfiguration(broker: string): Configuration
   /** Like `configureGroup`. */
   configureBroker(
@@ -192,7 +206,7 @@ export interface Broker {
 
   leaderOf(topic: Topic, partition: number): PartitionLeader
   replicasOf(topic: Topic, partition: number): PartitionReplicas
-  /** The size of this node's replica. Undefined: it has none. */
+  /** Returns the size of this node's replica of the partition, or undefined if it has none. */
   storedBytes(topic: Topic, partition: number): number | undefined
 
   /**
@@ -201,13 +215,14 @@ export interface Broker {
    */
   append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]>
   /**
-   * Undefined unless a split is giving one of these partitions to a child. Resolves when that has a leader, which is usually this
-   * node, or after a second. The topics must then be looked up again.
+   * If a split is giving one of these partitions to a child, returns a promise that resolves when the child has a leader (usually
+   * this node), or after a second. The topics must then be looked up again. Otherwise returns undefined.
    */
   splitOf(appends: readonly Append[]): Promise<unknown> | undefined
   /**
-   * For a numbered batch whose producer a crowded partition may have forgotten: resolves with its offset if it is stored already.
-   * It must not be appended then. Undefined: `append` recognises a retry. Errors: those of `read`.
+   * Searches for a batch whose idempotent producer the partition may have forgotten. If the promise resolves to an offset, the
+   * batch is stored there and must not be appended again. Returns undefined if no search is needed, because `append` would
+   * recognise a retry. Errors: those of `read`.
    */
   findStored(append: Append): Promise<number | undefined> | undefined
   /** Reads all records of a batch that `checkProducedBatch` has accepted. */
@@ -219,7 +234,7 @@ export interface Broker {
   appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult>
   /** The partition as of now. */
   partition(topic: Topic, partition: number): PartitionState
-  /** The same, after the other voters have confirmed that this node still leads. So nothing acknowledged is missing. */
+  /** Like `partition`, after the other voters have confirmed that this node still leads. So nothing acknowledged is missing. */
   confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState>
   /**
    * Whole batches, beginning with the one that contains `offset`: that one always, more while they have at most `bytesMax`
@@ -246,7 +261,7 @@ export interface Broker {
   onAppended(partitions: readonly PartitionName[], listener: () => void): () => void
 
   readonly coordinators: CoordinatorMap
-  /** The leader of one of the `coordinators`. Creates the first partition group if there is none. */
+  /** Returns the leader of one of the `coordinators`. Creates the first partition group if there is none. */
   coordinator(number: number, timeoutMs: number): Promise<PartitionLeader>
   readonly groups: GroupStore
   readonly transactions: TransactionStore
@@ -269,11 +284,14 @@ export interface ReassignmentStore {
     timeoutMs: number,
     guard?: WriteGuard,
   ): Promise<void>
-  /** Resolves when this broker leads the group of the partition. Errors: those of `GroupCalls.call`. */
+  /**
+   * Transfers the leadership of the partition's group to `broker`, and resolves when that leads. Errors: those of
+   * `GroupCalls.call`.
+   */
   elect(topic: Topic, partition: number, broker: number, timeoutMs: number): Promise<void>
 }
 
-/** Reads that a follower serves too, unless it lags or has lost its leader. Otherwise they fail with `not-leader`. */
+/** Reads that a follower serves too. They fail with `not-leader` if it lags or has lost its leader. */
 export interface ReplicaReads extends Pick<Broker, 'partition' | 'read' | 'abortedTransactions'> {
   /** Resolves when the replica has everything that was acknowledged before the call. Errors: those of `Group.readBarrier`. */
   catchUp(topic: Topic, partition: number, timeoutMs: number): Promise<void>
@@ -282,15 +300,18 @@ export interface ReplicaReads extends Pick<Broker, 'partition' | 'read' | 'abort
 /** The partition groups that coordinate consumer groups and transactions, as far as this node knows. */
 export interface CoordinatorMap {
   readonly numbers: readonly number[]
-  /** `id` is that of a consumer group, or a transactional id. */
+  /** Returns the number of the partition group that coordinates a consumer group or a transactional id. */
   numberOf(id: string): number
 }
 
 /** The records that consumer groups have not read. Calls fail with `not-leader` unless this node leads the partition. */
 export interface BacklogStore {
-  /** Resolves when `bytes` counts all groups. Error: `no-leader` if a coordinator has never told this node its offsets. */
+  /**
+   * Resolves when `bytes` takes all consumer groups into account. Error: `no-leader` if a coordinator has never told this node
+   * its offsets.
+   */
   confirm(topic: Topic, partition: number): Promise<void>
-  /** About as much as the slowest group has not read. 0 without a group. Groups that stopped reading do not count. */
+  /** Returns about how many bytes the slowest group has not read; 0 without a group. Groups that stopped reading do not count. */
   bytes(topic: Topic, partition: number): number
   /**
    * Deletes the oldest records, so that at most `bytesMax` bytes are unread. Does nothing if the settings of `topic`
@@ -299,7 +320,7 @@ export interface BacklogStore {
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 
-/** Both are of the same moment, so an offset that a transaction replaces never seems to be stable. */
+/** The offsets of a consumer group. Both fields are read at once, so an offset that a transaction replaces never seems stable. */
 export interface OffsetsOfGroup {
   readonly committed: readonly StoredOffset[]
   /** Partitions whose committed offset an unfinished transaction is about to change. */
@@ -310,7 +331,7 @@ export interface OffsetsOfGroup {
 export interface GroupStore {
   /**
    * Calls `listener` with the saved groups when this node has begun to lead a coordinator and knows everything that was
-   * acknowledged before, and with undefined when that has ended. A split ends it and begins it again.
+   * acknowledged before, and with undefined when it stops leading. A split counts as a stop and a new beginning.
    */
   onCoordinating(
     listener: (coordinator: number, saved: ReadonlyMap<string, Uint8Array> | undefined) => void,
@@ -318,17 +339,17 @@ export interface GroupStore {
   coordinatorOf(group: string): number
   hasOffsets(group: string): boolean
   commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void>
-  /** Nothing acknowledged is missing. Every replica of the coordinator can serve it, not only the leader. */
+  /** Returns the offsets of a group, including all acknowledged commits. Every replica of the coordinator can serve it. */
   offsets(group: string, timeoutMs: number): Promise<OffsetsOfGroup>
-  /** `partitions` undefined: all. */
+  /** Deletes the committed offsets of a group in `partitions`, or in all partitions if that is undefined. */
   deleteOffsets(
     group: string,
     partitions: readonly PartitionName[] | undefined,
     timeoutMs: number,
   ): Promise<void>
   /**
-   * Deletes the offsets that were not used for `unusedMs`, except those of the groups that `isKept`. Returns the groups that have
-   * none left.
+   * Deletes the offsets that were not used for `unusedMs`, except those of groups for which `isKept` returns true. Returns the
+   * groups that have no offsets left.
    */
   expireOffsets(
     coordinator: number,
@@ -336,9 +357,9 @@ export interface GroupStore {
     unusedMs: number,
     timeoutMs: number,
   ): Promise<readonly string[]>
-  /** Groups with offsets. */
+  /** Returns the names of the groups with committed offsets. */
   names(coordinator: number): readonly string[]
-  /** `state` undefined: deletes it. */
+  /** Stores the state of a group, or deletes it if `state` is undefined. */
   save(group: string, state: Uint8Array | undefined, timeoutMs: number): Promise<void>
 }
 
@@ -346,11 +367,13 @@ export interface ShareProgress extends SavedShare, Pick<PartitionState, 'startOf
 
 /** How far share groups are in partitions. `read`, `groupsIn` and `save` work on every node; the others are for the leader. */
 export interface ShareStore {
-  /** Undefined: the group has not begun. */
+  /** Returns the saved progress of a share group in a partition, or undefined if the group has not begun there. */
   find(topic: Topic, partition: number, group: string): SavedShare | undefined
-  /** How many groups have begun. */
+  /** Returns how many share groups have begun in the partition. */
   count(topic: Topic, partition: number): number
-  /** All of them in the partitions that this node leads. Shares that begin meanwhile may be included. */
+  /**
+   * Returns the progress of all share groups in the partitions that this node leads. Groups that begin meanwhile may be included.
+   */
   led(): Iterable<PlacedShare>
   /**
    * Calls `listener`, which must not throw, when this node has begun to lead partitions and knows everything that was
@@ -358,13 +381,16 @@ export interface ShareStore {
    */
   onLeading(listener: (shares: Iterable<PlacedShare>) => void): void
   partition(topic: Topic, partition: number): PartitionState
-  /** Where the group has begun. Nothing acknowledged is missing. Errors: those of `Group.readBarrier` and `GroupCalls.call`. */
+  /**
+   * Returns the progress of a group in those of the partitions in which it has begun. Nothing acknowledged is missing. Errors:
+   * those of `Group.readBarrier` and `GroupCalls.call`.
+   */
   read(
     group: string,
     partitions: readonly PartitionName[],
     timeoutMs: number,
   ): Promise<ReadonlyMap<PartitionName, ShareProgress>>
-  /** The same for the groups that have begun in any of them. */
+  /** Returns the groups that have begun in any of the partitions, with the guarantee and the errors of `read`. */
   groupsIn(partitions: readonly PartitionName[], timeoutMs: number): Promise<ReadonlySet<string>>
   /**
    * Replaces the state whose version is `version`; 0 means that there is none. Returns the new version, or undefined if somebody
@@ -384,15 +410,15 @@ export type AddOffsets = Omit<Extract<TransactionCommand, { kind: 'addOffsets' }
 /** Transactional producers. Calls fail with `not-leader` unless this node leads their coordinator, except `join`. */
 export interface TransactionStore {
   /**
-   * Applies a command. While the last transaction of the producer is still ending, it waits. Then the result has the error
-   * `concurrentTransactions` for `initProducer`, whose client asks again, and otherwise only if that takes over `timeoutMs`. The
-   * end of a transaction normally resolves when all its partitions have the outcome, and in any case when that is decided.
+   * Applies a command. If the last transaction of the producer is still ending, it waits for that. After the wait, `initProducer`
+   * gets the error `concurrentTransactions`, and its client asks again; other commands get it only if the wait takes over
+   * `timeoutMs`. An `endTransaction` normally resolves when all partitions have the outcome, and never before that is decided.
    * Errors: those of `Group.propose`.
    */
   change(command: TransactionCommand, timeoutMs: number): Promise<TransactionResult>
   /**
-   * For the coordinator of the consumer group. Returns an error code, and so does `checkMember`, which is called if the member
-   * may have lost its partitions meanwhile.
+   * Adds offsets to a transaction, on the coordinator of their consumer group, and returns an error code. If the member may have
+   * lost its partitions meanwhile, it calls `checkMember`, which returns an error code, too.
    */
   addOffsets(request: AddOffsets, checkMember: () => number, timeoutMs: number): Promise<number>
   /** Before a batch is appended: finds its transaction, or begins it. Every node can call it. */

@@ -19,21 +19,21 @@ export const stepsPerSlice = 20_000
 const noTimestamp = -1
 
 export interface RecordRules {
-  /** The topic is compacted. */
+  /** Every record must have a key, because the topic is compacted. */
   readonly needsKeys: boolean
-  /** Milliseconds since 1970. Both are allowed, and so is a record without a timestamp. */
+  /** The bounds for timestamps, inclusive, in milliseconds since 1970. A record without a timestamp is always allowed. */
   readonly timestampMin: number
   readonly timestampMax: number
-  /** How many of the wrong records are named. */
+  /** At most this many invalid records are listed in the result. */
   readonly errorCountMax: number
 }
 
 export interface AcceptedRecords {
-  /** The header of the batch may claim another one. */
+  /** The largest timestamp of the records. The header of the batch may claim another one. */
   readonly maxTimestamp: number
-  /** Uncompressed. */
+  /** The size of the uncompressed records. */
   readonly sizeBytes: number
-  /** Replaces a batch whose compression some consumers cannot read. */
+  /** The batch to store instead, if some consumers cannot read the compression of the original. */
   readonly portableBatch?: Uint8Array
 }
 
@@ -54,7 +54,7 @@ export function* checkRecords(
   return check.refused ?? { maxTimestamp: check.maxTimestamp, sizeBytes: records.length }
 }
 
-/** A class, because V8 compiles a loop in a method better than one in a generator. */
+/** The state of one check. It is a class, because V8 compiles a loop in a method better than one in a generator. */
 class RecordCheck {
   maxTimestamp: number = noTimestamp
   refused: RefusedRecords | undefined
@@ -94,7 +94,7 @@ class RecordCheck {
     }
   }
 
-  /** As in Kafka, the error concerns the whole batch: clients fail on the index of a record that they have not sent. */
+  /** Refuses the batch without a record error, as Kafka does: clients fail on the index of a record that they have not sent. */
   #refuseBatch(problem: string): true {
     const text = `record ${this.#index} ${problem}`
     this.refused = { errorCode: errorCodes.invalidRecord, text, recordErrors: [] }
@@ -119,7 +119,7 @@ class RecordCheck {
       )
   }
 
-  /** A wrong timestamp decides the error code of the batch. */
+  /** Refuses the present record. Among several errors, a wrong timestamp decides the error code of the batch. */
   #refuse(errorCode: number, text: string): void {
     const recordErrors = this.#errors
     if (recordErrors.length < this.#rules.errorCountMax)

@@ -24,7 +24,7 @@ export interface BrokerViewOptions extends Pick<PlacementServices, 'placements' 
   readonly logger: Logger
 }
 
-/** Derived from `registered` and `nodes`, and valid until one of them is replaced. */
+/** The present brokers, derived from `registered` and `nodes`. It is valid until one of these is replaced. */
 interface Listed {
   readonly registered: readonly RegisteredBroker[]
   readonly nodes: MemberIds
@@ -35,7 +35,7 @@ interface Listed {
 
 const registerTimeoutMs = 5_000
 const registerRetryMs = 1_000
-/** A response asks for each partition. */
+/** The set of offline members is cached for this long, because one response looks at it for each of its partitions. */
 const offlineCacheMs = 20
 
 /**
@@ -61,7 +61,7 @@ export class BrokerView {
     this.#retry?.cancel()
   }
 
-  /** Also those that are down. */
+  /** All brokers, including those that are down. */
   get brokers(): readonly RegisteredBroker[] {
     return this.#list().brokers
   }
@@ -78,7 +78,7 @@ export class BrokerView {
     return new Set(this.#idsOf([...this.offlineMembers()]))
   }
 
-  /** The same by the ids of their nodes. */
+  /** Returns the node ids of the brokers that are down. */
   offlineMembers(): ReadonlySet<NodeId> {
     const { time, liveness } = this.#options
     const atMs = time.monotonicMs()
@@ -87,7 +87,7 @@ export class BrokerView {
     return this.#offline.members
   }
 
-  /** The epoch is -1 until this node has heard of a term. */
+  /** Returns the leader of a partition group. The epoch is -1 until this node has heard of a term. */
   leaderOf(group: number): PartitionLeader {
     const { leader, term } = this.#options.directory.locate(group)
     return { broker: this.brokerOf(leader), epoch: term === 0 ? -1 : term }
@@ -101,7 +101,7 @@ export class BrokerView {
     const entry =
       placement ?? table.group(number) ?? placements.pendingSplits().find(({ child }) => child === number)
     const planned = placement?.former ?? entry?.voters ?? []
-    // The learners of a placed group are the targets of a move. Those of any other group stay learners.
+    // The learners of a placed group are the targets of a move, and no replicas yet. Those of any other group are permanent.
     const known = placement === undefined ? [...voters, ...learners] : voters
     const members = known.length > 0 ? known : planned
     const holders = this.#idsOf(members).sort((left, right) => left - right)

@@ -5,7 +5,7 @@ import type { Configuration } from '../contract/index.ts'
 
 interface Decoded {
   readonly version: number
-  /** Undefined: this build cannot read it. */
+  /** The content of the entry. Undefined if this build cannot read it. */
   readonly value: EntryValue | undefined
 }
 
@@ -36,23 +36,23 @@ export class ConfigurationTable {
     this.#logger = logger
   }
 
-  /** The map is not changed later. */
+  /** All configurations by name. The map is not changed later. */
   get all(): ReadonlyMap<string, Configuration> {
     return this.#all
   }
 
-  /** That of the entry. 0: there is none. */
+  /** Returns the version of the catalog entry, or 0 if there is none. */
   versionOf(name: string): number {
     return this.#decoded.get(this.#prefix + name)?.version ?? 0
   }
 
-  /** `listener` must not throw. Returns the function that ends the calls. */
+  /** Calls `listener`, which must not throw, after each change. Returns the function that ends the calls. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** The catalog has changed. */
+  /** Reads the entries again after a change of the catalog, and calls the listeners if one of them differs. */
   changed(): void {
     const before = this.#decoded
     const entries = this.#catalog.entries(this.#prefix)
@@ -72,7 +72,10 @@ export class ConfigurationTable {
     for (const listener of [...this.#listeners]) listener()
   }
 
-  /** Error: `format-unsupported` if this build cannot read the entry. */
+  /**
+   * Returns the result of `change`, and the catalog changes that store it. Error: `format-unsupported` if this build cannot read
+   * the entry.
+   */
   change(
     name: string,
     change: (configuration: Configuration) => Configuration,
@@ -113,7 +116,7 @@ function decodeValue(bytes: Uint8Array): EntryValue | undefined {
   try {
     value = JSON.parse(utf8Decode(bytes) ?? '')
   } catch {
-    // The error would quote the value.
+    // The error is dropped, because its message would quote the value, which may be a secret.
     return undefined
   }
   const configuration = value?.configuration

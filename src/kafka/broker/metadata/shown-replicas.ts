@@ -9,15 +9,18 @@ import type { Topic } from '../contract/index.ts'
 
 /** The brokers of a partition group, by their ids. */
 export interface GroupBrokers {
-  /** Those with a replica, in ascending order. */
+  /** The brokers with a replica, in ascending order. */
   readonly holders: readonly number[]
-  /** The number of replicas at rest. */
+  /** The number of replicas while no move is under way. */
   readonly copies: number
   readonly preferred: number | undefined
   readonly leader: number | undefined
 }
 
-/** The preferred leader comes first. During a reassignment, the new replicas precede those that leave, as in Kafka. */
+/**
+ * Returns the ids of the brokers to show, the preferred leader first. During a reassignment, the new replicas precede those that
+ * leave, as in Kafka.
+ */
 export function shownReplicas(topic: Topic, partition: number, group: GroupBrokers): number[] {
   const { holders, leader, preferred = leader } = group
   const assigned = topic.assignments?.[partition]
@@ -26,7 +29,7 @@ export function shownReplicas(topic: Topic, partition: number, group: GroupBroke
     const both = [...new Set([...assigned, ...before])]
     return leader === undefined || both.includes(leader) ? both : [...both, leader]
   }
-  // Each broker is the second replica equally often.
+  // The list continues with the ids after the preferred leader, so that each broker is the second replica equally often.
   const following = holders.filter((id) => id >= (preferred ?? 0))
   const ordered = new Set([preferred ?? -1, ...(assigned ?? []), ...following, ...holders])
   const count = assigned?.length ?? topic.replicationFactor ?? group.copies

@@ -3,12 +3,12 @@ import type { Topic } from '../contract/index.ts'
 /** What the child of a split gets. It is JSON in the catalog. */
 export interface SplitPart {
   readonly topics: readonly TopicPart[]
-  /** Of the coordinators. */
+  /** The coordinator slots that the child gets. */
   readonly slots?: readonly number[]
 }
 
 interface TopicPart extends Pick<Topic, 'id' | 'name'> {
-  /** Their numbers. */
+  /** The numbers of the partitions that the child gets. */
   readonly partitions: readonly number[]
 }
 
@@ -23,18 +23,18 @@ export interface MeasuredPartition {
   readonly topic: Pick<Topic, 'id' | 'name'>
   readonly partition: number
   readonly bytes: number
-  /** Of what the group has appended last. */
+  /** The size of the partition's batches among those that the group appended last: a measure of its load. */
   readonly recentBytes: number
 }
 
-/** One catalog commit changes the entries of all of them. */
+/** A split takes partitions of at most this many topics, because one catalog commit changes the entries of all of them. */
 const topicsMax = 900
-/** The weight of the mere number of partitions. It divides those without records. */
+/** The weight of the number of partitions, beside size and load. It makes partitions without records split evenly, too. */
 const countWeight = 0.1
 
 /**
- * Returns about half of the partitions, by their size and their load. The largest stays, and each further one joins the half in
- * which the measures that it has much of are lower.
+ * Returns the partitions for the child: about half of them, by size and by load. The largest stays with the parent. Each further
+ * one joins the half that is behind in the measures that this partition has much of.
  */
 export function chooseHalf(partitions: readonly MeasuredPartition[]): readonly TopicPart[] {
   const sumOf = (measure: 'bytes' | 'recentBytes'): number =>

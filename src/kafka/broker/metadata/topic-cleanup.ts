@@ -29,7 +29,7 @@ export function retentionOf(configuration: TopicConfiguration): Retention {
   return { retentionMs: limit('retention.ms'), retentionBytes: limit('retention.bytes') }
 }
 
-/** Only a client deletes its records. Job queues and stream programs do that when they have passed them on. */
+/** Whether only clients delete the records of a topic. Job queues and stream programs do that when they have passed them on. */
 export function isNeverCleaned(configuration: TopicConfiguration): boolean {
   const { retentionMs, retentionBytes } = retentionOf(configuration)
   return retentionMs === undefined && retentionBytes === undefined && !hasPolicy(configuration, 'compact')
@@ -48,7 +48,7 @@ export function compactionSettingsOf(configuration: TopicConfiguration): Compact
 const compactionIntervalMs = 10_000
 
 /**
- * The age at which a segment ends. Only then can it be compacted, so it ends earlier if its records may not wait for that.
+ * Returns the age at which a segment is closed. Only closed segments are compacted, so `max.compaction.lag.ms` can lower it.
  *
  * A compacted partition keeps a file for each segment. So the more segments it has, the longer the next one lasts at least: 10 ms
  * with 10 segments, a second with 100, and at most the interval of compactions.

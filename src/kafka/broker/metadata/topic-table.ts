@@ -40,13 +40,16 @@ export interface RegisteredBroker extends BrokerAddress {
   readonly isClosed?: true
 }
 
-/** What only a `ConfirmedCatalog` can tell. */
+/** What can be known only from a `ConfirmedCatalog`, which lacks no acknowledged change. */
 export interface ConfirmedTopics {
-  /** The id must have been seen before the catalog was confirmed. False also if the topic may be one that cannot be read. */
+  /**
+   * Whether the topic is known to be deleted. The caller must have seen the id before the catalog was confirmed. False while any
+   * entry is unreadable, because that may be this topic.
+   */
   isDeleted(id: string): boolean
 }
 
-/** A topic as its entry has it. */
+/** A topic as its catalog entry has it, without newer settings from the logs of partition groups. */
 interface ListedTopic extends Pick<Topic, 'name' | 'configuration'> {
   readonly version: number
 }
@@ -64,7 +67,7 @@ export class TopicTable {
   readonly #catalog: CatalogReads
   readonly #logger: Logger
   readonly #logged: (name: string) => Settings | undefined
-  /** By id, and the ids by the names of the entries. */
+  /** The catalog's form of each topic by its id. `#listedIds` has these ids by the names of their entries. */
   readonly #listed = new Map<string, ListedTopic>()
   readonly #listedIds = new Map<string, string>()
   readonly #byName = new Map<string, Topic>()
@@ -81,7 +84,7 @@ export class TopicTable {
   /** Names of the entries that this build cannot read. */
   readonly #unreadable = new Set<string>()
 
-  /** `logged` returns the newest settings of this name in the groups of this node. */
+  /** `logged` returns the newest settings of this name in the logs of this node's partition groups. */
   constructor(
     catalog: CatalogReads,
     logger: Logger,
@@ -93,7 +96,7 @@ export class TopicTable {
     this.changed(undefined)
   }
 
-  /** These entries of the catalog have changed. Undefined: all may have. */
+  /** Reads these entries of the catalog again after they have changed; with undefined, all entries. */
   changed(names: Iterable<string> | undefined): void {
     for (const name of names ?? this.#allNames()) {
       this.#unreadable.delete(name)
@@ -104,7 +107,7 @@ export class TopicTable {
     }
   }
 
-  /** The topics show these splits, although their entries do not have them yet. Parents come before their children. */
+  /** Makes the topics show these splits, although their entries do not have them yet. Parents must come before their children. */
   showSplits(splits: readonly TopicSplit[]): void {
     const names = [...this.#splits, ...splits].flatMap(({ topics }) =>
       topics.map(({ name }) => topicPrefix + name),
@@ -113,7 +116,7 @@ export class TopicTable {
     this.changed(new Set(names))
   }
 
-  /** These settings have changed in a group of this node. */
+  /** Updates the topics after these settings have changed in the log of one of this node's groups. */
   showSettings(names: Iterable<string>): void {
     for (const name of names) {
       const id = name.slice(topicSettingsPrefix.length)
@@ -125,7 +128,7 @@ export class TopicTable {
     }
   }
 
-  /** As the catalog has them, whatever the logs say. */
+  /** Returns the settings of a topic as the catalog has them, even if the logs have newer ones. */
   listedSettings(id: string): Omit<ListedTopic, 'name'> | undefined {
     const listed = this.#listed.get(id)
     return listed && { version: listed.version, configuration: listed.configuration }
@@ -140,7 +143,7 @@ export class TopicTable {
     return this.#unreadable.size === 0
   }
 
-  /** Sorted by name. */
+  /** The topics that are not hidden, sorted by name. */
   get topics(): readonly Topic[] {
     this.#topics ??= this.allTopics.filter((topic) => shown(topic) !== undefined)
     return this.#topics
@@ -157,7 +160,7 @@ export class TopicTable {
     return this.#reassigning
   }
 
-  /** The same object until a group changes. */
+  /** The partition groups, sorted by number. It is the same array until a group changes. */
   get groups(): readonly PartitionGroupEntry[] {
     this.#groups ??= [...this.#byNumber.values()].sort((left, right) => left.number - right.number)
     return this.#groups
@@ -192,7 +195,7 @@ export class TopicTable {
     return this.#byNumber.get(number)
   }
 
-  /** Of all topics. */
+  /** Returns how many partitions, of all topics, the group holds. */
   partitionsIn(group: number): number {
     return this.#partitionCounts.get(group) ?? 0
   }
@@ -207,12 +210,12 @@ export class TopicTable {
     return this.#versionOf(topicPrefix + topicName)
   }
 
-  /** The same for the entry of a partition group. */
+  /** Like `versionOf`, for the entry of a partition group. */
   versionOfGroup(number: number): number {
     return this.#versionOf(groupPrefix + number)
   }
 
-  /** The same for the entry with the brokers. */
+  /** Like `versionOf`, for the entry with the brokers. */
   get brokersVersion(): number {
     return this.#versionOf(brokersName)
   }
@@ -223,7 +226,7 @@ export class TopicTable {
     try {
       return entry === undefined ? [] : [...decode<Pick<Topic, 'partitions'>>(entry).partitions]
     } catch {
-      // The entry is only advice.
+      // An unreadable entry is ignored, because it is only a hint for the placement of partitions.
       return []
     }
   }
@@ -261,7 +264,9 @@ export class TopicTable {
     ]
   }
 
-  /** A change would overwrite what an entry has that cannot be read. */
+  /**
+   * Returns the version that a change must expect. It throws for an unreadable entry, whose content the change would overwrite.
+   */
   #versionOf(name: string): number {
     if (this.#unreadable.has(name)) {
       throw new QuorateError('format-unsupported', `this version cannot read the catalog entry ${name}`)
@@ -269,7 +274,7 @@ export class TopicTable {
     return this.#catalog.get(name)?.version ?? 0
   }
 
-  /** Those that the table has, and those that it should have. */
+  /** Returns the names of all entries that the table has read, and of all that the catalog has for it. */
   #allNames(): ReadonlySet<string> {
     const entries = [topicPrefix, groupPrefix].flatMap((prefix) => this.#catalog.entries(prefix))
     return new Set([
@@ -302,7 +307,10 @@ export class TopicTable {
     for (const group of topic.partitions) this.#partitionCounts.set(group, this.partitionsIn(group) + 1)
   }
 
-  /** Returns the topic as it is shown. Undefined: it has a tombstone. */
+  /**
+   * Notes the catalog's form of a topic, and returns the topic with any newer settings from the logs. Undefined if a log has its
+   * tombstone.
+   */
   #list(entryName: string, topic: Topic): Topic | undefined {
     const { id, name, configuration } = topic
     const listed = { name, configuration, version: this.#versionOf(entryName) }
@@ -320,7 +328,7 @@ export class TopicTable {
     else this.#byNumber.set(group.number, group)
   }
 
-  /** Undefined: there is no such entry, or it cannot be read. */
+  /** Returns the decoded entry. Undefined if there is no such entry, or if it cannot be read. */
   #decode<T>(name: string, decodeEntry: (entry: CatalogEntry) => T): T | undefined {
     const entry = this.#catalog.get(name)
     if (entry === undefined) return undefined

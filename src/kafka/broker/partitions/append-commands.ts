@@ -3,9 +3,9 @@ import type { Append as EventAppend, EventLog } from '../../state/index.ts'
 import { type Append, partitionName, type Topic } from '../contract/index.ts'
 import { segmentMsOf } from '../metadata/index.ts'
 
-/** A batch is one entry of the log, together with the name of its partition. */
+/** The largest batch that can be stored: it must fit into one log entry, together with the name of its partition. */
 export const storedBatchBytesMax: number = commandBytesLimit - 1024
-/** A larger batch has a command of its own. */
+/** Batches are packed into commands of up to this size. A larger batch has a command of its own. */
 const commandBytes = 2 * 1024 * 1024
 /** Kafka's default for `segment.bytes`. */
 const defaultSegmentBytes = 1024 * 1024 * 1024
@@ -29,7 +29,9 @@ export function commandsOf(appends: readonly Append[], log: SegmentCounts | unde
   return commands
 }
 
-/** `log` is that of the partition's group, if this node has a replica of it. */
+/**
+ * Returns the limits for the segments of a partition. `log` is that of the partition's group, if this node has a replica of it.
+ */
 export function segmentsOf(
   topic: Topic,
   partition: number,

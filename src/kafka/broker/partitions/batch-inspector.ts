@@ -21,7 +21,7 @@ import {
 } from '../contract/index.ts'
 import { storedBatchBytesMax } from './append-commands.ts'
 
-/** Nearly all batches expand to less. */
+/** Nearly all batches expand to less than this. Larger ones wait in a queue of their own. */
 const ordinaryBytesMax = 16 * 1024 * 1024
 
 /** Work on the uncompressed records of a batch. */
@@ -42,7 +42,7 @@ export class BatchInspector {
   readonly #compression: RecordCompression
   readonly #time: Pick<Time, 'yieldTurn'>
   readonly #expansions: ExpansionQueue
-  /** Each search holds a batch. */
+  /** Limits concurrent searches, because each holds a batch in memory. */
   readonly #searches = new Semaphore(2)
 
   constructor(compression: RecordCompression, time: Pick<Time, 'yieldTurn'>) {
@@ -55,7 +55,7 @@ export class BatchInspector {
     ])
   }
 
-  /** For a batch that `checkProducedBatch` has accepted. */
+  /** Checks the records of a batch that `checkProducedBatch` has accepted. */
   check(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
     const header = readBatchHeader(batch)
     return header.codec === compressionCodec.none
@@ -83,7 +83,7 @@ export class BatchInspector {
     }
   }
 
-  /** Error: `request-too-large`. */
+  /** Returns the batch with a compression that every consumer can read. Error: `request-too-large`. */
   async #recompress(batch: Uint8Array, header: BatchHeader, records: Uint8Array): Promise<Uint8Array> {
     const { codec, bytes } = await this.#compression.compress(header.codec, records)
     if (batchHeaderBytes + bytes.length > storedBatchBytesMax)
@@ -118,13 +118,13 @@ export class BatchInspector {
       this.#finish(findRecord(header, records, { offset, timestamp }))
     const found = await this.#scan(batch, header, scan).catch((error: unknown) => {
       if (!isQuorateError(error, 'frame-malformed', 'request-too-large', 'unimplemented')) throw error
-      // Earlier releases stored such batches. From its start, a consumer misses nothing.
+      // Earlier releases stored batches that cannot be read. The result is the start of the batch, so a consumer misses nothing.
       return { offset, timestamp: header.maxTimestamp, leaderEpoch: header.leaderEpoch }
     })
     return found === undefined ? { next: header.lastOffset + 1 } : { found }
   }
 
-  /** Errors: `request-too-large`, and those of the codec and of `scan`. */
+  /** Calls `scan` with the uncompressed records. Errors: `request-too-large`, and those of the codec and of `scan`. */
   async #scan<T>(batch: Uint8Array, { codec }: BatchHeader, scan: Scan<T>): Promise<T> {
     const bytes = batch.subarray(batchHeaderBytes)
     if (codec === compressionCodec.none) return await scan(bytes, true)

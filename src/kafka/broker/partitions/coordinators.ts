@@ -22,7 +22,7 @@ interface SlotTable {
   readonly entry: CatalogEntry | undefined
   /** The partition group of each slot. */
   readonly groups: readonly number[]
-  /** Each of them once. */
+  /** The distinct values of `groups`. */
   readonly numbers: readonly number[]
 }
 
@@ -69,14 +69,17 @@ export class Coordinators implements CoordinatorMap {
     throw new QuorateError('not-leader', `another group coordinates "${id}" now`)
   }
 
-  /** A split takes the id from its coordinator, and this node does not run the next one yet. */
+  /** Whether a split is moving the id to a new coordinator that this node does not run or know yet. */
   isBetweenCoordinators(id: string): boolean {
     const number = this.numberOf(id)
     const replica = this.#local(number)
     return replica?.log.coordinator.hasGivenAway(id) ?? this.#unrecorded.some(({ child }) => child === number)
   }
 
-  /** For a list of everything. Error: `not-leader` unless this node leads the group, and knows all its splits. */
+  /**
+   * Returns the replica of a coordinator, for requests that list everything it has. Error: `not-leader` unless this node leads
+   * the group and knows all its splits.
+   */
   requireWhole(number: number): Replica {
     const replica = this.#require(number)
     replica.requireReady()
@@ -85,7 +88,9 @@ export class Coordinators implements CoordinatorMap {
     throw new QuorateError('not-leader', `partition group ${number} is being split`)
   }
 
-  /** The slots follow these splits, although the catalog does not have them yet. Parents come before their children. */
+  /**
+   * Makes the slots follow these splits, although the catalog does not have them yet. Parents must come before their children.
+   */
   showSplits(unrecorded: readonly SlotSplit[]): void {
     this.#unrecorded = unrecorded
     this.#table = tableOf(this.#catalog.get(entryName), unrecorded)

@@ -37,27 +37,33 @@ export interface GroupAccessOptions {
   readonly time: Time
   readonly calls: Pick<GroupCalls, 'call' | 'handle'>
   local(number: number): Replica | undefined
-  /** The group is not placed, and this node is one of those that all have it. */
+  /** Whether the group is not placed, so that every member of group 0 runs it, and this node is such a member. */
   isEverywhere(number: number): boolean
-  /** Undefined: this node knows no such topic. */
+  /** Returns the number of the group that holds a partition, or undefined if this node knows no such topic. */
   groupOf(partition: PartitionName): number | undefined
 }
 
-/** Questions and responses travel as JSON. It may run more than once for a call. */
+/** The handler of a call. Requests and responses travel as JSON. It may run more than once for one call. */
 type Run<Question, Response> = (
   replica: Replica,
   question: Question,
   timeoutMs: number,
 ) => Response | Promise<Response>
 
-/** Errors: those of `GroupCalls.call` and of the work; `not-leader` if a split has given away what it names. */
+/**
+ * Makes a call to the group `number`. Errors: those of `GroupCalls.call` and of the handler; `not-leader` if a split has given
+ * away what the request names.
+ */
 export type Ask<Question, Response> = (
   number: number,
   question: Question,
   timeoutMs: number,
 ) => Promise<Response>
 
-/** Each response is for some of the partitions. Those of unknown topics are left out. Errors: those of `Ask`. */
+/**
+ * Makes a call to the groups of these partitions. Each response covers some of the partitions; those of unknown topics are left
+ * out. Errors: those of `Ask`.
+ */
 export type AskPartitions<Question, Response> = (
   partitions: Iterable<PartitionName>,
   question: Question,
@@ -88,9 +94,9 @@ type CallName =
 
 type Reply = { readonly value: unknown } | { readonly moved: string }
 
-/** Partitions in one call. */
+/** One call names at most this many partitions. */
 const partitionsMax = 1_000
-/** The catalog has a split about this much later than its group. */
+/** The pause before a call is repeated after a split. The catalog has a split about this much later than its group. */
 const movedRetryMs = 50
 
 /**
@@ -114,28 +120,30 @@ export class GroupAccess {
     options.calls.handle(groupCallKinds.partitionGroup, (...call) => this.#serve(...call))
   }
 
-  /** It may be behind. */
+  /** Returns this node's replica of a group, which may lag. */
   local(number: number): Replica | undefined {
     return this.#options.local(number)
   }
 
-  /** Undefined: this node knows no such topic. It may be behind a split. */
+  /**
+   * Returns the number of the group that holds a partition, which may be outdated after a split. Undefined for an unknown topic.
+   */
   groupOf(partition: PartitionName): number | undefined {
     return this.#options.groupOf(partition)
   }
 
-  /** The group is not placed, and this node is one of those that all have it. */
+  /** Whether the group is not placed, so that every member of group 0 runs it, and this node is such a member. */
   isEverywhere(number: number): boolean {
     return this.#options.isEverywhere(number)
   }
 
-  /** The local replica if it is used instead of calls. */
+  /** Returns the local replica if it is used instead of calls: when it leads, or when the group is not placed. */
   near(number: number): Replica | undefined {
     const replica = this.local(number)
     return replica?.isReady === true || this.#options.isEverywhere(number) ? replica : undefined
   }
 
-  /** Errors: those of `PartitionGroup.propose` and of `Ask`. */
+  /** Proposes a command to a group on any node. Errors: those of `PartitionGroup.propose` and of `Ask`. */
   async propose<Kind extends EventResult['kind']>(
     number: number,
     command: EventCommand,
@@ -150,7 +158,7 @@ export class GroupAccess {
     return result as Extract<EventResult, { kind: Kind }>
   }
 
-  /** Defines work that needs a replica of a group, and returns the function that has it done. */
+  /** Registers the handler of a call that needs a replica of a group, and returns the function that makes the call. */
   define<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
     const askLeader = this.defineAtLeader(name, run)
     return async (number, question, timeoutMs) => {
@@ -161,7 +169,7 @@ export class GroupAccess {
     }
   }
 
-  /** The same for work that needs the leader. */
+  /** Like `define`, for a handler that needs the leader. */
   defineAtLeader<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
     assert(!this.#handlers.has(name), 'a call has one definition')
     this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Question, timeoutMs))
@@ -211,7 +219,9 @@ export class GroupAccess {
     return askAll
   }
 
-  /** Like `near`, but undefined only if the group may be called. */
+  /**
+   * Like `near`, but throws `not-leader` if a group that is not placed has no replica here, because such a group is never called.
+   */
   #nearUnlessPlaced(number: number): Replica | undefined {
     const near = this.near(number)
     if (near === undefined && this.isEverywhere(number))
@@ -242,7 +252,8 @@ export class GroupAccess {
     try {
       reply = { value: await handler(replica, reader.raw(reader.remaining), timeoutMs) }
     } catch (error) {
-      // After the error, the caller would ask the same group again.
+      // The leader has given something away. That is sent as a value, because after `not-leader` the caller would ask the same
+      // group again.
       if (!isQuorateError(error, 'not-leader') || !replica.isReady) throw error
       reply = { moved: error.message }
     }
@@ -250,7 +261,7 @@ export class GroupAccess {
   }
 }
 
-/** Error `not-leader` if a split has given one of them to another group. */
+/** Throws `not-leader` if a split has given one of these partitions to another group. */
 export function requirePartitions({ log, number }: Replica, partitions: readonly PartitionName[]): void {
   const given = partitions.find((partition) => log.hasGivenAway(partition))
   if (given !== undefined)

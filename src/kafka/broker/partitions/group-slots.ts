@@ -1,6 +1,6 @@
 import { type EventLog, slotCount } from '../../state/index.ts'
 
-/** It has all slots until a split takes some, and always the counter for producer ids. */
+/** The first group has all slots until a split takes some, and always the counter for producer ids. */
 export const firstGroupNumber = 1
 export const allSlots: readonly number[] = [...Array(slotCount).keys()]
 

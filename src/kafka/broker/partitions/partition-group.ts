@@ -52,14 +52,14 @@ export interface PartitionGroupOptions {
   readonly logger: Logger
   /** Directory for the partition files of this group. */
   readonly directory: string
-  /** For the partition files of all groups. */
+  /** The concurrency limits that the partition files of all groups share. */
   readonly threads: PartitionThreads
   readonly readAhead: ReadAhead
   /** Memory for the last batches of all partitions. */
   readonly recentBytesMax: number
   readonly spareSlabs: SpareSlabs
   appended(partitions: readonly PartitionName[]): void
-  /** These settings in the group's log may have changed. */
+  /** Called with the names of the settings that may have changed in the group's log. */
   configured(names: Iterable<string>): void
 }
 
@@ -83,10 +83,10 @@ const emptyPartition: PartitionState = {
   epochs: [],
 }
 const ownBufferBytesMin = 2 * 1024
-/** The leader writes its files about once a second. */
+/** The pause before a member asks the leader for a file again. The leader writes its files about once a second. */
 const pauseMs = 200
 const rpcTimeoutMs = 10_000
-/** A consumer may wait for the response, and another member may have it, too. */
+/** The timeout of requests for repairs is short: a consumer may be waiting, and another member may have the bytes, too. */
 const copyTimeoutMs = 2_000
 
 /** One partition group on this node: the log, the state and the files of its partitions. */
@@ -97,7 +97,9 @@ export class PartitionGroup {
   readonly #log: EventLog
   readonly #files: PartitionFiles
   readonly #sentEntries = new SentEntries((index) => this.#group.holdsEntry(index))
-  /** Index of the last snapshot whose files were fetched. Below it, the files may differ from the state. */
+  /**
+   * The index of the last snapshot whose files were fetched. Until the state has reached it, the files may differ from the state.
+   */
   #fetchedIndex = 0
 
   private constructor(
@@ -142,7 +144,8 @@ export class PartitionGroup {
       limits,
       files: {
         commit: (changes) => {
-          // This node may have lost its leadership, and then it makes no further entries.
+          // Sent entries are also freed here, because a node that has lost its leadership proposes no further entry that would
+          // free them.
           if (started !== undefined) started.#sentEntries.free()
           fetched.clear()
           return files.commit(changes)
@@ -203,7 +206,7 @@ export class PartitionGroup {
     }
   }
 
-  /** Only for compaction and its measures. Records are read with `read`. */
+  /** The partition files, only for compaction and its metrics. Records are read with `read`. */
   get files(): PartitionFiles {
     return this.#files
   }
@@ -234,7 +237,7 @@ export class PartitionGroup {
     )
   }
 
-  /** Error `not-leader`. */
+  /** Throws `not-leader` unless `isReady`. */
   requireReady(): void {
     if (!this.isReady)
       throw new QuorateError('not-leader', `this node does not lead partition group ${this.number}`)
@@ -262,7 +265,8 @@ export class PartitionGroup {
     leaderTerm?: number,
   ): Promise<Extract<EventResult, { kind: Kind }>> {
     const encoded = encodeEventCommand(command, entryHeadBytes)
-    // The log copies small commands to memory that they share. Each buffer of its own would need more than its content.
+    // Only a large command is logged in place. The log copies small ones into shared memory, since a buffer of their own would
+    // cost more than its content.
     const hasHeadSpace = encoded.length >= ownBufferBytesMin
     const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace, leaderTerm })
     if (hasHeadSpace) this.#sentEntries.applied(index, encoded)
@@ -285,19 +289,19 @@ export class PartitionGroup {
     await this.#group.waitApplied(isReached, { timeoutMs })
   }
 
-  /** Error `not-leader` if a split has given the partition away. */
+  /** Throws `not-leader` if a split has given the partition away. */
   requireOwn(name: PartitionName): void {
     if (this.#log.hasGivenAway(name))
       throw new QuorateError('not-leader', `${name} has left group ${this.number}`)
   }
 
-  /** Error: that of `requireOwn`. */
+  /** Returns the state of a partition, which is empty if it has no records yet. Error: that of `requireOwn`. */
   partition(name: PartitionName): PartitionState {
     this.requireOwn(name)
     return this.#log.partition(name) ?? emptyPartition
   }
 
-  /** With those that holds keep. Error: that of `requireOwn`. */
+  /** Returns the segments of a partition, including deleted ones that holds keep. Error: that of `requireOwn`. */
   storedSegments(name: PartitionName): readonly Segment[] {
     this.requireOwn(name)
     return this.#log.storedSegments(name)
@@ -316,7 +320,7 @@ export class PartitionGroup {
     return { ...state, segments }
   }
 
-  /** Errors: `offset-out-of-range`, and that of `requireOwn`, also if the files leave during the read. */
+  /** See `Broker.read`. Errors: `offset-out-of-range`, and that of `requireOwn`, also if the files leave during the read. */
   async read(name: PartitionName, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
     const { startOffset, endOffset } = this.partition(name)
     if (offset < startOffset || offset > endOffset) {
@@ -373,7 +377,7 @@ export class PartitionGroup {
     await this.#files.ready()
     const { startOffset, segments } = this.partition(name)
     const first = Math.max(offset, startOffset)
-    // First the batches in memory, because they may be written to the files meanwhile.
+    // The batches in memory are searched first, because they may be written to the files and dropped during the other search.
     const recent = this.#findRecent(name, timestamp, first)
     const inFiles = this.#files.find(name, segments, timestamp, first).finally(() => this.requireOwn(name))
     const found = (await inFiles) ?? recent
@@ -409,7 +413,10 @@ export class PartitionGroup {
 
   // ---- partition files for other members --------------------------------------------------------------------------
 
-  /** Waits while too many RPCs are pending. Errors: the others of `Group.askLeader`. */
+  /**
+   * Sends a request to the leader, and retries while too many RPCs are pending. Errors: those of `Group.askLeader`, except
+   * `overloaded`.
+   */
   async #askLeader(request: Uint8Array): Promise<Uint8Array> {
     for (;;) {
       try {

@@ -11,13 +11,13 @@ export interface PartitionGroupsOptions
   extends Omit<PartitionGroupOptions, 'directory' | 'threads' | 'spareSlabs'>,
     Omit<PartitionSplitterOptions, 'groups'> {
   readonly replicas: Pick<ReplicaHost, 'host' | 'update' | 'holds'>
-  /** For all groups together. */
+  /** The memory for the recent batches of all groups together. */
   readonly recentBytesMax: number
   /** Directory for the partition files of all groups. */
   readonly directory: string
-  /** A group was started. */
+  /** Called after a group was started. */
   started(): void
-  /** The voter that should lead instead of the planned one, or that one. */
+  /** Returns the voter that should lead the group: the planned one, or another if clients could not reach that. */
   servingLeader(group: number, planned: NodeId | undefined): NodeId | undefined
   isBroker(id: NodeId): boolean
 }
@@ -61,7 +61,7 @@ export class PartitionGroups implements GroupKind {
     return newest
   }
 
-  /** `named` are all groups in the catalog. */
+  /** Starts and stops groups to follow `named`, the list of all groups in the catalog. */
   update(named: readonly PartitionGroupEntry[]): void {
     if (named === this.#named) return
     this.#named = named
@@ -115,7 +115,7 @@ export class PartitionGroups implements GroupKind {
     return (await disk.exists(directory)) ? (await disk.list(directory)).map(Number) : []
   }
 
-  /** Groups that run give up memory for each one that starts. */
+  /** Divides the memory among the running groups again, after one has started or stopped. */
   #shareMemory(): void {
     const recentBytesMax = this.#recentShare()
     for (const { log } of this.all) log.limitRecent(recentBytesMax)

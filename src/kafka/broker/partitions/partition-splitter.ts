@@ -26,11 +26,11 @@ export interface PartitionSplitterOptions extends Pick<PlacementServices, 'split
 }
 
 const timeoutMs = 5_000
-/** Batches wait so long for the leader of a child. Then their clients are told to look for it. */
+/** Batches wait at most this long for the child to get a leader. Then their clients are told to look for it. */
 const holdMsMax = 1_000
 const pollMs = 2
 
-/** The partitions of a split that this node has proposed, until the child has a leader. */
+/** The partitions of a split that this node has proposed. Their batches wait for `ended`, until the child has a leader. */
 interface Hold {
   readonly partitions: ReadonlySet<string>
   readonly ended: Promise<void>
@@ -91,7 +91,8 @@ export class PartitionSplitter implements Splitter {
       const version = table.versionOf(name)
       if (topic !== undefined)
         return topicChange({ ...topic, partitions: groupsAfter(topic.partitions, split, given) }, version)
-      // It was deleted during the split. Clients may know the child's higher term for its name.
+      // The topic was deleted during the split. Clients may know the child's higher term for its name, so a successor must go
+      // there.
       const former = table.formerPartitions(name)
       return former.length === 0 ? [] : formerChange(name, groupsAfter(former, split, given))
     })

@@ -3,7 +3,7 @@ import { type EventLog, producersMaxAt } from '../../state/index.ts'
 
 type CountedLog = Pick<EventLog, 'countProducers'>
 
-/** A count visits every partition of a group. */
+/** The producers of a group are counted at most this often, because a count visits every partition. */
 const countEveryMs = 1_000
 
 /**

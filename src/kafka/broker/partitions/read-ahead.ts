@@ -1,9 +1,9 @@
 import { freeMemory } from '../../../base/util/index.ts'
 import { lastOffsetOf } from '../../codec/index.ts'
 
-/** Smaller reads take little time, or have reached the end of the files. */
+/** Nothing is read ahead after a smaller read: such reads take little time, or have reached the end of the files. */
 const readBytesMin = 128 * 1024
-/** For all readers of the node. */
+/** The limit for the batches that are read ahead, for all readers of the node together. */
 const heldBytesMax = 16 * 1024 * 1024
 /** A reader that has not come back after so many ticks has ended or gone elsewhere. */
 const keptTicks = 10
@@ -20,7 +20,7 @@ export interface ReadSource {
 }
 
 interface EarlyRead {
-  /** Empty after an error, which the reader then meets itself. */
+  /** The batches. After an error the list is empty, and the reader gets the error from its own read. */
   readonly batches: Promise<Batches>
   readonly bytes: number
   ticksLeft: number
@@ -30,14 +30,14 @@ interface EarlyRead {
  * Reads and checks the next batches of a partition while its consumer is busy with the last ones. Most clients send the next
  * Fetch only when they have used up the last response, so they would wait for the whole read.
  *
- * No read makes room for another one before its time is over. So readers that jump waste at most `heldBytesMax` in that time, and
+ * A result is never evicted before `keptTicks` have passed. So readers that jump waste at most `heldBytesMax` in that time, and
  * too many readers do not push each other out.
  */
 export class ReadAhead {
   readonly #reads = new Map<string, EarlyRead>()
   #heldBytes = 0
 
-  /** The result of `source.read`. */
+  /** Returns what `source.read` would, and begins to read the batches that follow. */
   async read(source: ReadSource, offset: number, bytesMax: number): Promise<Batches> {
     const early = await this.#take(keyOf(source, offset, bytesMax))
     const batches = early !== undefined && early.length > 0 ? early : await source.read(offset, bytesMax)

@@ -10,14 +10,16 @@ import type { PartitionGroup } from './partition-group.ts'
 type SearchedGroup = Pick<PartitionGroup, 'log' | 'searched' | 'read'>
 
 const readBytes = 1024 * 1024
-/** Only a batch with an old timestamp needs more than a few reads. */
+/** A search gives up after this many reads. Only a batch with an old timestamp needs more than a few. */
 const readsMax = 256
-/** With LogAppendTime, a stored batch is found by its leader's clock, which may be behind that of its producer. */
+/**
+ * With LogAppendTime, a search begins this much earlier: the batch has the time of its leader, which may be behind its producer.
+ */
 const clockSkewMs = 5_000
 
 export class StoredBatches {
   readonly #logger: Logger
-  /** Each search holds one read. */
+  /** Limits concurrent searches, because each holds the batches of one read in memory. */
   readonly #searches = new Semaphore(2)
 
   constructor(logger: Logger) {
@@ -80,7 +82,10 @@ async function readHeaders(
   return (await group.read(name, offset, readBytes)).map((each) => readBatchHeader(each))
 }
 
-/** Sequence numbers wrap, so the time must agree too. Compaction changes none of these fields. */
+/**
+ * Whether a stored batch is the one that was sent. Sequence numbers wrap, so the time must agree too. Compaction changes none of
+ * these fields.
+ */
 function isSameBatch(stored: BatchHeader, sent: BatchHeader): boolean {
   return (
     stored.producerId === sent.producerId &&

@@ -15,12 +15,12 @@ export class Traffic {
   readonly #topics = new Map<string, TrafficCounts>()
   readonly #forgotten = newCounts()
 
-  /** By the name of the topic. */
+  /** The counts by topic name. */
   get topics(): ReadonlyMap<string, TrafficCounts> {
     return this.#topics
   }
 
-  /** Of all topics, also deleted ones. */
+  /** Returns the sum over all topics, including deleted ones. */
   total(): TrafficCounts {
     const total = { ...this.#forgotten }
     for (const counts of this.#topics.values()) addTo(total, counts)

@@ -80,14 +80,16 @@ export class GroupPlanner {
     }
   }
 
-  /** The groups that need another leader. While the voters change, or the planner places them, there are none. */
+  /**
+   * Returns the groups that need another leader, with that leader. It is empty while the voters change or placement is active.
+   */
   #plannedLeaders(): ReadonlyMap<number, NodeId> {
     const { node, table, placements } = this.#options
     if (placements.isActive) return new Map()
     return placeLeaders(withPartitions(table.groups, table), node.lastingVoters ?? [])
   }
 
-  /** Stores these leaders, and the groups that are new. */
+  /** Returns the catalog changes that store these leaders, and the groups that are new. */
   #changesFor(groups: readonly PartitionGroupEntry[], leaders: ReadonlyMap<number, NodeId>): CatalogChange[] {
     const { table } = this.#options
     return groups.flatMap((group) => {

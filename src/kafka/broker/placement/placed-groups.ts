@@ -18,7 +18,7 @@ export interface PlacedGroupsOptions {
 
 /** The next `count` partitions of a topic. */
 export interface NewPartitions extends Pick<Topic, 'replicationFactor' | 'assignments'> {
-  /** The groups of those that it has. */
+  /** The groups of the partitions that the topic has already. */
   readonly present: readonly number[]
   readonly count: number
   /** The groups in which deleted topics of this name had their partitions. */
@@ -27,7 +27,7 @@ export interface NewPartitions extends Pick<Topic, 'replicationFactor' | 'assign
 
 export interface PlannedPartitions {
   readonly partitions: number[]
-  /** They create the missing groups. */
+  /** The catalog changes that create the missing groups. */
   readonly changes: readonly CatalogChange[]
 }
 
@@ -36,7 +36,10 @@ interface Candidate extends PlacedGroup, Pick<Placement, 'voters' | 'copies' | '
   readonly isNew?: true
 }
 
-/** A commit changes at most 1,000 entries, and a group has two. Later topics add the others. */
+/**
+ * One plan adds at most this many groups, because a commit changes at most 1,000 entries and a group has two. Later topics add
+ * more.
+ */
 const newGroupsMax = 200
 
 /**
@@ -52,7 +55,7 @@ export class PlacedGroups {
     this.#options = options
   }
 
-  /** Those that take further replicas. */
+  /** Returns the nodes that can take further replicas. */
   ableNodes(): NodeId[] {
     const able = this.#options.nodes
       .all()
@@ -62,7 +65,7 @@ export class PlacedGroups {
 
   readonly memberOf = (id: NodeId): NodeId => this.#options.nodes.memberOf(id)
 
-  /** The copies that these nodes can hold: the processes of one member hold one. */
+  /** Returns how many copies of a partition these nodes can hold. The processes of one member hold only one together. */
   copiesOn(ids: readonly NodeId[]): number {
     return new Set(ids.map(this.memberOf)).size
   }
@@ -79,7 +82,7 @@ export class PlacedGroups {
     return number
   }
 
-  /** Error `placement-refused`: there are too few nodes, or too many pinned groups. */
+  /** Returns the groups for new partitions. Error `placement-refused`: there are too few nodes, or too many pinned groups. */
   plan(wanted: NewPartitions): PlannedPartitions {
     const groups = this.#candidates()
     const shared = this.#sharedGroups(groups, undefined, groupsPerNode * this.ableNodes().length)
@@ -95,7 +98,9 @@ export class PlacedGroups {
     return { partitions, changes: this.#options.placements.fenced(changes) }
   }
 
-  /** Without the groups whose replicas were all on removed nodes. A move cannot repair those. */
+  /**
+   * Returns the groups that can get partitions: all but those whose replicas were all on removed nodes, which no move can repair.
+   */
   #candidates(): Candidate[] {
     const { table, placements, nodes } = this.#options
     const ids = new Set(nodes.all().map(({ id }) => id))
@@ -173,7 +178,8 @@ export class PlacedGroups {
   ): CatalogChange[] {
     const { placements } = this.#options
     const placement = placements.get(number)
-    // A reassignment moves a pinned group only if it has not got further partitions meanwhile.
+    // The placement of a pinned group is written again unchanged. So a concurrent reassignment, which may move the group only
+    // with the partitions that it has seen, gets a conflict.
     if (isUsed && placement?.isPinned) return [placementChange(placement, placements.versionOf(number))]
     if (!isNew) return []
     return [
@@ -183,7 +189,10 @@ export class PlacedGroups {
   }
 }
 
-/** A partition returns to its former group if that has enough copies, because the leader epoch of another one may be lower. */
+/**
+ * Returns the groups of new partitions without an assignment. A partition returns to its former group if that has enough copies,
+ * because the leader epoch of another one may be lower.
+ */
 function spread(groups: readonly Candidate[], shared: readonly Candidate[], wanted: NewPartitions): number[] {
   const { present: before, count, former, replicationFactor = 0 } = wanted
   const fitting = new Set(
@@ -193,7 +202,7 @@ function spread(groups: readonly Candidate[], shared: readonly Candidate[], want
     fitting.has(number ?? 0) ? number : undefined,
   )
   const taken = kept.filter((number) => number !== undefined)
-  // In a cluster that has just grown, the older groups are still getting their copies.
+  // Groups with enough copies are preferred: in a cluster that has just grown, the older groups are still getting theirs.
   const complete = shared.filter(({ number }) => fitting.has(number))
   const others = placePartitions(
     complete.length > 0 ? complete : shared,

@@ -4,7 +4,7 @@
  * Only the leadership of whole groups moves. So there are more groups than members, and a new member takes over some groups from
  * all others. Once the cluster has a planner, that one chooses the leaders.
  *
- * The rules see only what the catalog has, and their responses are stored there. So a leader that is down for a while gets its
+ * The rules see only what the catalog has, and their results are stored there. So a leader that is down for a while gets its
  * groups back, and members never disagree about who should lead.
  */
 import type { NodeId } from '../../../base/util/index.ts'

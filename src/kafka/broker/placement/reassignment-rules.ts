@@ -13,9 +13,9 @@ export type Target = readonly NodeId[]
 export type GroupPlace = Pick<Placement, 'voters' | 'leader' | 'former' | 'isPinned' | 'split'>
 
 export interface MovingPartition {
-  /** Undefined: one of its nodes takes no replicas any more. */
+  /** The nodes to move to. Undefined if one of them takes no replicas any more. */
   readonly target: Target | undefined
-  /** The target is where the partition came from. */
+  /** The move was cancelled, so the target is where the partition came from. */
   readonly isCancelled: boolean
 }
 
@@ -23,9 +23,9 @@ export type Step<Partition> =
   | { readonly kind: 'finish' | 'split'; readonly partitions: readonly Partition[] }
   | { readonly kind: 'move'; readonly target: Target }
 
-/** A shorter target gets further nodes, which clients do not see. */
+/** A pinned group has at least this many copies. A shorter target gets further nodes, which clients do not see. */
 export const safeCopies = 3
-/** Groups never merge, and each replica costs some CPU time even when it is idle. */
+/** The limit of pinned groups on one node. Groups never merge, and each replica costs some CPU time even when it is idle. */
 const pinnedPerNodeMax = 64
 
 export function fulfils({ voters, leader }: GroupPlace, target: Target): boolean {
@@ -74,7 +74,7 @@ export function splitTargets(
   return lists.slice(keepsGroup ? 1 : 0).map(({ target }) => target)
 }
 
-/** Undefined: the group must wait. No replica goes to a node that is offline. */
+/** Returns the next step for a group, or undefined if it must wait. No replica goes to a node that is offline. */
 export function nextStep<Partition extends MovingPartition>(
   group: GroupPlace,
   partitionCount: number,

@@ -56,7 +56,7 @@ interface Moving extends MovingPartition {
 }
 
 const stepTimeoutMs = 5_000
-/** A commit changes at most 1,000 entries, and each may be large. */
+/** One step changes at most this many topics: a commit changes at most 1,000 entries, and each may be large. */
 const topicsPerStepMax = 50
 
 /**
@@ -103,7 +103,10 @@ export class Reassignments implements ReassignmentStore {
     await calls.call(groupOf(topic, partition), groupCallKinds.transferLeadership, body.view(), options)
   }
 
-  /** Kafka's throttles pace all moves of this node, but only during a reassignment: a forgotten one must not slow repairs. */
+  /**
+   * Applies Kafka's replication throttles to all moves of this node, but only during a reassignment: a forgotten throttle must
+   * not slow repairs.
+   */
   throttle(configuration: Configuration): void {
     const { node, table } = this.#options
     const rateOf = (side: string): number | undefined => {
@@ -142,7 +145,7 @@ export class Reassignments implements ReassignmentStore {
     )
   }
 
-  /** Error `placement-refused`. */
+  /** Throws `placement-refused` if the reassignments would need too many pinned groups on a node. */
   #requireRoom(changed: Topic): void {
     const { table, placements } = this.#options
     const others = [...table.reassigning].filter(({ id }) => id !== changed.id)
@@ -254,7 +257,10 @@ function byTopic(partitions: readonly Moving[]): ReadonlyMap<Topic, readonly Mov
   return topics
 }
 
-/** Once all partitions have the same number of replicas, further ones get it too. */
+/**
+ * Returns the topic without these finished moves. When none is left and all partitions have the same number of replicas, that
+ * number becomes the replication factor, which later partitions get.
+ */
 function withoutMoves(topic: Topic, done: readonly Moving[]): Topic {
   const reassigned: Record<number, Assignments[number]> = { ...topic.reassigned }
   for (const { partition } of done) delete reassigned[partition]

@@ -9,22 +9,25 @@ interface Upload {
   filled: number
 }
 
-/** One restore has this many writes under way. */
+/** At most this many batches are assembled at a time: as many as one restore has writes under way. */
 const uploadsMax = 4
-/** The restore may have died. */
+/** An incomplete batch is dropped after this time, because its restore may have died. */
 const keptMs = 60_000
 
 /** Joins the pieces of a batch that is larger than a request may be. */
 export class BatchPieces {
   readonly #time: Pick<Time, 'startTimer'>
-  /** The oldest first. */
+  /** The incomplete batches, oldest first. */
   readonly #uploads = new Map<string, Upload>()
 
   constructor(time: Pick<Time, 'startTimer'>) {
     this.#time = time
   }
 
-  /** Returns all bytes after the last piece. Errors: `invalid-argument`; `leader-changed` if earlier pieces are not here. */
+  /**
+   * Adds a piece. Returns the whole bytes after the last piece, and undefined before. Errors: `invalid-argument`;
+   * `leader-changed` if earlier pieces are not on this node.
+   */
   add({ id, partition, after, position, size }: WriteStep, piece: Uint8Array): Uint8Array | undefined {
     if (!(position >= 0 && position + piece.length <= size && size <= storedBatchBytesMax))
       throw new QuorateError('invalid-argument', `a piece at ${position} does not fit into ${size} bytes`)

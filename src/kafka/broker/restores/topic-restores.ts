@@ -31,7 +31,7 @@ interface TopicRestoresOptions {
   readonly groups: GroupAccess
   readonly coordinators: CoordinatorMap
   replicationFactorMax(): number
-  /** It leaves out those that it cannot get. */
+  /** Returns the end offsets of partitions, without those that cannot be read at the moment. */
   endOffsets(partitions: Iterable<PartitionName>): Promise<ReadonlyMap<PartitionName, number>>
 }
 
@@ -60,8 +60,8 @@ export class TopicRestores {
   }
 
   /**
-   * The caller has checked the name of the topic. Errors: `conflict` and `invalid-argument`, after which a retry is useless;
-   * those of a proposal.
+   * Runs one step. The caller has checked the name of the topic. Errors: `conflict` and `invalid-argument`, after which a retry
+   * is useless; those of a proposal.
    */
   async run(step: RestoreStep, bytes: Uint8Array, timeoutMs: number): Promise<object> {
     await this.#options.catalog.confirm(timeoutMs)
@@ -109,7 +109,7 @@ export class TopicRestores {
     return { id, restore, ends: restore === undefined ? [] : await this.#endsOf(topic) }
   }
 
-  /** A committed offset loses its leader epoch, which the restored records may not have. */
+  /** Stores the progress of groups. A committed offset loses its leader epoch, which the restored records may not have. */
   async #restoreGroups({ id, places }: GroupsStep, timeoutMs: number): Promise<object> {
     const { groups, coordinators } = this.#options
     const topic = this.#running(id)
@@ -174,7 +174,7 @@ export class TopicRestores {
     const topic = this.#running(id)
     const found = await this.#endsOf(topic)
     const short = found.findIndex((end, partition) => end !== ends[partition])
-    // The replica that has responded may be behind.
+    // The error is one that is retried, because the replica that has responded may just lag.
     if (short !== -1)
       throw new QuorateError(
         'no-leader',

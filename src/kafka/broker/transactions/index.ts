@@ -4,7 +4,7 @@
  * Files in reading order:
  * - Transactions of Kafka: `transaction-coordinator` ends them, and `joined-partitions` saves it calls. `producer-ids` is the one
  *   counter for producers.
- * - Transactions on keys: `outbox` appends their records. `topic-records` makes batches of them, and `outbox-queues` sorts them.
+ * - etcd transactions: `outbox` appends their records. `topic-records` makes batches of them, and `outbox-queues` sorts them.
  */
 export { Outbox } from './outbox.ts'
 export { ProducerIds } from './producer-ids.ts'

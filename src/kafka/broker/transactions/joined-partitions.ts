@@ -13,7 +13,7 @@ interface Joined {
     | undefined
 }
 
-/** After this many partitions were added, all are forgotten. Each then costs one more call. */
+/** The cache is cleared after this many partitions were added. Each of them then costs one more call. */
 const partitionsMax = 50_000
 
 /** What coordinators on other nodes have confirmed. So only the first batch of a transaction in a partition needs a call. */

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/util/index.ts'
 import type { CatalogEntry } from '../../../cluster/catalog/index.ts'
 import { type Append, decodeEventCommand, type PartitionName } from '../../state/index.ts'
 
-/** Entries have the name `outbox/EVENT-GROUP/PLACE-IN-THE-LOG`. The group is the one that had their partitions then. */
+/** Entries have the name `outbox/EVENT-GROUP/PLACE-IN-THE-LOG`. The group is the one that had their partitions at the commit. */
 export const outboxPrefix = 'outbox/'
 
 /** The part of an entry that belongs to one partition group now. */
@@ -16,12 +16,15 @@ export interface Part {
 /** The parts for one partition group by their place in the log of group 0, in that order. */
 export type Queue = ReadonlyMap<string, readonly Part[]>
 
-/** Undefined: the topic is deleted, so its records are left out. `named` is the group in the name of the entry. */
+/**
+ * Returns the group that has a partition now, or undefined if its topic is deleted: its records are then left out. `named` is the
+ * group in the name of the entry.
+ */
 type Route = (partition: PartitionName, named: number) => number | undefined
 
 /**
- * The entries of the outbox by the groups that have their partitions. After a split, the caller builds a new one: a group that
- * got a later entry before an earlier one would never take that.
+ * The entries of the outbox, by the groups that have their partitions. After a split, the caller builds a new instance to keep
+ * the order: a group that got a later entry first would never take an earlier one.
  */
 export class OutboxQueues {
   readonly #route: Route
@@ -40,18 +43,18 @@ export class OutboxQueues {
     return this.#bytes
   }
 
-  /** No queue is empty. */
+  /** The queues by partition group. None is empty. */
   get all(): ReadonlyMap<number, Queue> {
     return this.#queues
   }
 
-  /** No earlier entry follows. */
+  /** Adds an entry. Entries must be added in the order of the log. */
   add({ name, value }: CatalogEntry): void {
     if (this.#entries.has(name)) return
     const [named, place] = [Number(name.split('/')[1]), placeOf(name)]
     const routed = Map.groupBy(appendsOf(value), ({ partition }) => this.#route(partition, named))
     const parts = [...routed].flatMap(([group, appends]) => (group === undefined ? [] : [{ group, appends }]))
-    // Somebody has to remove the entry.
+    // An entry whose topics are all deleted gets an empty part, so that some group removes it.
     if (parts.length === 0) parts.push({ group: named, appends: [] })
     for (const { group, appends } of parts) {
       const queue = this.#queues.get(group) ?? new Map<string, readonly Part[]>()

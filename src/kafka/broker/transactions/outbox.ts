@@ -25,9 +25,12 @@ export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'>
   readonly logger: Logger
   readonly traffic: Pick<Traffic, 'appended'>
   readonly groups: GroupAccess
-  /** `topics` is another value after each change. Unless it `isWhole`, a topic that it lacks may exist. */
+  /** `topics` is a new array after each change. While `isWhole` is false, a topic may exist although the table lacks it. */
   readonly table: { readonly topics: readonly Topic[]; readonly isWhole: boolean }
-  /** Whether this node leads group 0, and the leader of the partition group has no outbox. */
+  /**
+   * Whether this node delivers on behalf of the group's leader: it leads group 0, and that leader is a data node without an
+   * outbox.
+   */
   standsIn(number: number): boolean
   /** Resolves when the partition group has a leader. Error: `timeout`. */
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
@@ -39,29 +42,36 @@ type Deliveries = { readonly names: Readonly<Record<PartitionName, string>> }
 /** The outcome of the command of group 0 that decides a transaction. */
 interface Decision {
   readonly revision: number
-  /** The suffix after the prefix in the names of the added entries. Undefined: the compares did not hold, and none was added. */
+  /**
+   * What follows the prefix in the names of the added entries. Undefined if the compares did not hold, so that none was added.
+   */
   readonly suffix: string | undefined
 }
 
 export interface StoredRecord {
   readonly topic: string
   readonly partition: number
-  /** Undefined: the topic was deleted meanwhile, or the replica that was asked got the record by a snapshot or a split. */
+  /**
+   * The offset of the record. Undefined if its topic was deleted meanwhile, or if the replica that was asked got the record
+   * through a snapshot or a split.
+   */
   readonly offset: number | undefined
 }
 
-/** An entry of the catalog can have this size. */
+/** The limit for the records of one transaction: the largest size of a catalog entry. */
 const entryBytesMax = 1024 * 1024
 /** The limit for records that wait for their partition groups: about half of the catalog. More than that is refused. */
 const waitingBytesMax = 32 * 1024 * 1024
 const deliverTimeoutMs = 5_000
-/** Deliveries that are proposed together. */
+/** At most this many deliveries are proposed together. */
 const deliveriesMax = 100
 const deliveryBytesMax = 2 * 1024 * 1024
 const removalsMax = 1_000
-/** A group without a leader delays the removal of other entries for this time. */
+/**
+ * How long to wait for a group to report its last delivery. A group without a leader delays the removal of other entries by this.
+ */
 const progressTimeoutMs = 1_000
-/** If an entry is in the catalog for this time, every node does the work of the leader. */
+/** Once an entry has waited for this long, every node delivers it, and not only the leader of its partition group. */
 const patienceMs = 1_000
 const notStored: AppendResult = {
   errorCode: errorCodes.unknownTopicOrPartition,
@@ -85,7 +95,7 @@ const notStored: AppendResult = {
  */
 export class Outbox {
   readonly #options: OutboxOptions
-  /** Error: `not-leader` if the group no longer has all these partitions. */
+  /** Asks a group for the name of its last delivery. Error: `not-leader` if the group no longer has all these partitions. */
   readonly #askLast: Ask<readonly PartitionName[], string>
   readonly #askResults: AskPartitions<Deliveries, [PartitionName, AppendResult][]>
   #routed: { readonly topics: readonly Topic[]; readonly queues: OutboxQueues } | undefined
@@ -94,7 +104,7 @@ export class Outbox {
   /** Partition groups to which this node is delivering. */
   readonly #delivering = new Set<number>()
   #isRemoving = false
-  /** The first entry for each partition group, and since when it is the first. */
+  /** For each partition group, the log position of its first waiting entry, and since when that is the first. */
   readonly #oldest = new Map<number, { readonly place: string; readonly sinceMs: number }>()
   #turn = 0
 
@@ -119,7 +129,7 @@ export class Outbox {
     )
   }
 
-  /** Whether a change of the catalog is of interest only here. */
+  /** Whether a change of the catalog concerns only entries of the outbox. */
   static owns(names: ReadonlySet<string> | undefined): boolean {
     if (names === undefined) return false
     for (const name of names) if (!name.startsWith(prefix)) return false
@@ -127,8 +137,8 @@ export class Outbox {
   }
 
   /**
-   * Resolves when the transaction has happened and its records can be read. Errors: `records-pending` if only that took too long;
-   * `outcome-unknown`; after all others, nothing has happened and nothing will.
+   * Resolves when the transaction has happened and its records can be read. Errors: `records-pending` if it has happened, but the
+   * records were not appended in time; `outcome-unknown`; after all others, nothing has happened and nothing will.
    */
   async transact<D extends Decision>(
     records: readonly TopicRecord[],
@@ -138,7 +148,7 @@ export class Outbox {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
-    // Otherwise the records could be acknowledged for a deleted topic, whose name another one has by now.
+    // With a stale catalog, the records could be acknowledged for a deleted topic whose name another topic has taken.
     await this.#options.catalog.confirm(leftMs())
     const timestamp = Math.floor(time.wallMs())
     const plan = planRecords(records, { ...this.#options, timestamp, turn: this.#turn++ })
@@ -151,7 +161,7 @@ export class Outbox {
       const text = `the records of a transaction have ${bytes} bytes, allowed are ${entryBytesMax}`
       throw new QuorateError('request-too-large', text)
     }
-    // A partition without a leader would let the caller wait after the decision.
+    // Leaders are awaited before the decision, when a failure still means that nothing has happened.
     await this.#awaitLeaders([...plan.appends.keys()], leftMs())
     if (this.#queues.bytes + this.#proposedBytes + bytes > waitingBytesMax)
       throw new QuorateError('overloaded', 'too many records wait for the leaders of their partitions')
@@ -217,7 +227,7 @@ export class Outbox {
 
   // ---- delivery ---------------------------------------------------------------------------------------------------
 
-  /** The catalog has changed. Undefined: all entries may have. */
+  /** Updates the queues after these catalog entries have changed (undefined: any may have), and begins to deliver. */
   changed(names: ReadonlySet<string> | undefined): void {
     if (names === undefined) this.#routed = undefined
     for (const name of names ?? []) {
@@ -265,7 +275,7 @@ export class Outbox {
       if (!this.#delivering.has(number) && this.#serves(number)) this.#attempt(() => this.#deliver(number))
   }
 
-  /** After a failure, `poll` tries again, here or on the next leader. */
+  /** Runs `work` in the background. After a failure, `poll` tries again, here or on the next leader. */
   #attempt(work: () => Promise<void>): void {
     work().catch((error: unknown) => {
       if (!isQuorateError(error)) throw error
@@ -302,8 +312,8 @@ export class Outbox {
   }
 
   /**
-   * Each command names the one before it, so they can be proposed together. A node that does not lead proposes one at a time, so
-   * that it adds little to the work of a leader that is only slow.
+   * Returns the deliveries that follow `last`. Each command names the one before it, so they can be proposed together. A node
+   * that does not lead proposes one at a time, so that it adds little to the work of a leader that is only slow.
    */
   #nextDeliveries(number: number, last: string): DeliverCommand[] {
     const countMax = this.#leads(number) ? deliveriesMax : 1
@@ -332,7 +342,10 @@ export class Outbox {
     await this.#options.catalog.commit(changes, { timeoutMs: deliverTimeoutMs })
   }
 
-  /** A group that has given away a partition goes on without its records, so it says nothing about them. */
+  /**
+   * Returns the parts of `queue` that the group has appended. None count if it has given away one of their partitions, because
+   * its last delivery then says nothing about their records.
+   */
   async #deliveredParts(number: number, queue: Queue): Promise<readonly Part[]> {
     const first: [string, readonly Part[]][] = []
     for (const delivery of queue) if (first.push(delivery) === removalsMax) break

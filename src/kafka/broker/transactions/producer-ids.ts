@@ -13,7 +13,7 @@ export class ProducerIds {
   #next = 0
   #end = 0
   #reserving: Promise<void> | undefined
-  /** By coordinator. */
+  /** The grants that are under way, by coordinator. */
   readonly #granting = new Map<number, Promise<unknown>>()
 
   constructor(

@@ -7,7 +7,7 @@ import { allowedTimestamps, hasPolicy } from '../metadata/index.ts'
 /** A record for a topic. Its timestamp is the present time unless it has one. */
 export interface TopicRecord extends NewRecord {
   readonly topic: string
-  /** Undefined: chosen by the key, as Kafka's clients do. Without a key, each transaction takes the next one. */
+  /** Undefined: the key decides, as in Kafka's clients. Without a key, successive transactions use the partitions in turn. */
   readonly partition?: number | undefined
 }
 
@@ -17,9 +17,9 @@ export interface PlannedRecord {
   readonly partition: number
   /** Partition group of the partition. */
   readonly group: number
-  /** Place of its batch among those of the partition group. */
+  /** The index of its batch among those of the partition group. */
   readonly batchAt: number
-  /** Place of the record in the batch. */
+  /** The index of the record in its batch. */
   readonly recordAt: number
 }
 
@@ -28,7 +28,7 @@ export interface PlannedAppend extends Append {
 }
 
 export interface RecordPlan {
-  /** In the order of the given records. */
+  /** The partition and the batch of each record, in the order of the given records. */
   readonly records: readonly PlannedRecord[]
   /** The batches for each partition group, one for each partition. */
   readonly appends: ReadonlyMap<number, readonly PlannedAppend[]>
@@ -109,7 +109,7 @@ function partitionOf({ partition, key }: TopicRecord, { partitions }: Topic, tur
   return key === undefined ? turn % partitions.length : partitionOfKey(key, partitions.length)
 }
 
-/** The same rule as for the records of producers. */
+/** Whether the topic accepts the timestamp of the record, by the same rule as for the records of producers. */
 function hasAllowedTime({ timestamp }: TopicRecord, topic: Topic, nowMs: number): boolean {
   if (timestamp === undefined || topic.configuration['message.timestamp.type'] === 'LogAppendTime')
     return true

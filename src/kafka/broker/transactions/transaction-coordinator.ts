@@ -21,13 +21,13 @@ export interface TransactionCoordinatorOptions {
   readonly groups: GroupAccess
   readonly coordinators: Coordinators
   readonly producerIds: Pick<ProducerIds, 'grant'>
-  /** Whether the outcome of a transaction must stay invisible for a moment. */
+  /** Whether a backup holds back the markers of this transaction for a moment. */
   isHeld(coordinator: number, transaction: number): boolean
   confirmTopics(timeoutMs: number): Promise<ConfirmedTopics>
 }
 
 const markTimeoutMs = 5_000
-/** Partitions in one command. */
+/** One command has at most this many markers. */
 const marksMax = 1_000
 /** A client waits this long for the markers of its last transaction. So consumers see its end before the client continues. */
 const endWaitMs = 1_000
@@ -38,7 +38,7 @@ const endWaitMs = 1_000
  * 1. The group with the slot of the transactional id stores the outcome. From then on, it is decided.
  * 2. Each partition of the transaction gets a marker with the outcome, through a command in its partition group.
  * 3. If the slots are spread, the coordinator of each consumer group with staged offsets gets the outcome.
- * 4. The first of these groups stores that this is done. If it has all slots, the offsets become visible now.
+ * 4. The group of step 1 stores that this is done. If it has all slots, the offsets become visible now.
  *
  * Its leader does 2 to 4 for all transactions that are decided. So after a failure between any two steps, the next leader
  * continues. Steps that are done twice change nothing.
@@ -66,7 +66,8 @@ export class TransactionCoordinator implements TransactionStore {
     if (command.kind === 'endTransaction' && result.errorCode === errorCodes.none) {
       this.#endDecided(group)
       const { number = 0 } = group.log.transaction(command.transactionalId)?.transaction ?? {}
-      // The producer must not act on an outcome that a backup leaves out.
+      // While a backup holds the markers back, the response waits longer: the producer must not act on an outcome that the backup
+      // lacks.
       const waitMs = this.#options.isHeld(group.number, number) ? timeoutMs : Math.min(timeoutMs, endWaitMs)
       await this.#waitEnded(group, command.transactionalId, waitMs)
     }
@@ -80,7 +81,7 @@ export class TransactionCoordinator implements TransactionStore {
     const { term } = group
     if (group.log.coordinator.slots === undefined)
       return (await this.change({ kind: 'addOffsets', ...request }, timeoutMs)).errorCode
-    // The transaction learns first whom it must tell its outcome.
+    // First the transaction notes the consumer group, so that it will tell that group's coordinator its outcome.
     const naming = { kind: 'addOffsets', ...request, offsets: [] } as const
     const { errorCode, transaction } = await this.#askCoordinator(
       coordinators.numberOf(transactionalId),
@@ -140,9 +141,9 @@ export class TransactionCoordinator implements TransactionStore {
   }
 
   /**
-   * The open transaction, if this node knows that the partitions have joined it, so that no command is needed. It may be behind:
-   * the transaction may have ended, and the producer may have begun another one. But it leads the partitions, and the next
-   * transaction begins only when they have the marker of the last one.
+   * Returns the number of the open transaction if this node knows that the partitions have joined it, so that no command is
+   * needed. `known` may be stale: the transaction may have ended, and the producer may have begun another one. That is safe,
+   * because this node leads the partitions, and the next transaction begins only when they have the marker of the last one.
    */
   #joinedIn(known: ReturnType<JoinedPartitions['get']>, request: JoinTransaction): number | undefined {
     const { id, epoch } = request.producer
@@ -157,15 +158,16 @@ export class TransactionCoordinator implements TransactionStore {
   }
 
   /**
-   * While the last transaction of the producer is ending, the command waits. Only a client that wants a new epoch must ask again.
-   * It may have abandoned this request and got its epoch with another one. A second attempt here would take that away.
+   * Proposes a command, and proposes it again once the last transaction of the producer has ended. `initProducer` is not
+   * repeated, so its client must ask again: the client may have abandoned this request and got its epoch with another one, which
+   * a second attempt here would fence.
    */
   async #propose(group: Replica, command: TransactionCommand, timeoutMs: number): Promise<TransactionResult> {
     const { time, producerIds } = this.#options
     const untilMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
     const isNewEpoch = command.kind === 'initProducer'
-    // Any other command needs an id only after 32,766 epochs.
+    // Ids are fetched in advance only for a new producer. Any other command needs one only after 32,766 epochs.
     const isNewId = isNewEpoch && group.log.transaction(command.transactionalId) === undefined
     if (isNewId && group.log.coordinator.needsProducerIds) await producerIds.grant(group, leftMs())
     for (;;) {
@@ -244,7 +246,8 @@ export class TransactionCoordinator implements TransactionStore {
           markTimeoutMs,
         )
     } catch (error) {
-      // Nobody can tell where a split has put the partition of a deleted topic, and it needs no marker.
+      // The partitions of deleted topics are left out in a second attempt: nobody knows where a split has put them, and they need
+      // no marker.
       const isKnown = ({ partition }: Mark): boolean => groups.groupOf(partition) !== undefined
       const unknown = marks.filter((mark) => !isKnown(mark))
       if (!isQuorateError(error, 'not-leader') || unknown.length === 0) throw error
@@ -266,7 +269,10 @@ export class TransactionCoordinator implements TransactionStore {
       this.#options.logger.log('info', 'transaction-expired', { transactionalId, timeoutMs })
   }
 
-  /** Does one thing at a time for a transaction. After a failure, `poll` tries again, here or on the next leader. */
+  /**
+   * Runs `work` unless other work for this transaction is under way. After a failure, `poll` tries again, here or on the next
+   * leader.
+   */
   #once({ transactionalId, transaction }: TransactionRow, work: () => Promise<void>): void {
     const { number } = transaction ?? {}
     if (number === undefined || this.#busy.has(number)) return
