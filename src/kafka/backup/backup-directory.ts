@@ -24,14 +24,17 @@ export interface TopicBackupStatus {
   readonly partitions: number
   readonly groups: number
   readonly bytes: number
-  /** In the schema registry, if there are any. */
+  /** The number of schemas in the schema registry, if there are any. */
   readonly schemas?: number
 }
 
 /** Called with the number of bytes since the last call. */
 export type Advance = (bytes: number) => void
 
-/** Errors: `file-not-found` if there is no backup, or only an interrupted one; `data-damaged`, `format-unsupported`. */
+/**
+ * Reads the list of a backup. Errors: `file-not-found` if there is no backup, or only an interrupted one; `data-damaged`,
+ * `format-unsupported`.
+ */
 export async function openTopicBackup(
   disk: Disk,
   directory: string,
@@ -111,7 +114,7 @@ export async function claimDirectory(disk: Disk, directory: string, cluster: str
       throw new QuorateError('data-wrong-cluster', problem)
     }
   } else if ((await disk.list(directory)).some((name) => partitionForm.test(name))) {
-    // A save removes the files that it does not know.
+    // This may be the data of a member. A save would remove the files that it does not know.
     throw new QuorateError(
       'data-wrong-cluster',
       `${directory} has partitions, but no backup: use a new directory`,
@@ -137,7 +140,7 @@ export async function removeUnused(
   }
 }
 
-/** After a crash, the file has its old content or the new one. */
+/** Replaces a file atomically: after a crash, it has its old content or the new one. */
 export async function writeDurably(
   disk: Disk,
   directory: string,

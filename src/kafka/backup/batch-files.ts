@@ -15,10 +15,10 @@ export interface FileRange {
 
 export const unfinishedName = 'receiving'
 const nameForm = /^(\d{20})-(\d+)-(\d+)-([0-9a-f]{8})\.batches$/
-/** An interrupted save loses at most this much of its work. */
+/** A file is completed at this size, so an interrupted save loses at most this much of its work. */
 const fileBytesMax = 256 * 1024 * 1024
 const readBytes = 4 * 1024 * 1024
-/** No leader has it. So no later save keeps such a file. */
+/** The epoch in the name of a file that no later save may keep. No leader has this epoch. */
 const unsharedEpoch = 2 ** 32 - 1
 
 export function parseFileName(name: string): FileRange | undefined {
@@ -90,8 +90,8 @@ export class BatchWriter {
   }
 
   /**
-   * Like `write`, but the batches with a base offset in `late` lose their records. The next backup needs these, so it must read
-   * anew from the first of them on.
+   * Like `write`, but the batches with a base offset in `late` lose their records. The next backup needs these records, so the
+   * files from the first such batch on are marked as not reusable.
    */
   async writeWithout(bytes: Uint8Array, late: ReadonlySet<number>): Promise<void> {
     const isLate = (batch: Uint8Array): boolean => late.has(readBatchHeader(batch).baseOffset)
@@ -119,7 +119,7 @@ export class BatchWriter {
     this.files.push({ name, bytes: this.#bytes })
   }
 
-  /** Leaves what is incomplete. The next save removes it. */
+  /** Closes an incomplete file and leaves it behind. The next save removes it. */
   async abandon(): Promise<void> {
     await this.#file?.close()
     this.#file = undefined

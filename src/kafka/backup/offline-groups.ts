@@ -5,11 +5,11 @@ import type { BackupRow, PartitionRow } from './rows.ts'
 /** What a list lacks of one partition group. */
 export interface OfflineGroup {
   readonly group: number
-  /** Their names, as in the rows. */
+  /** The names of its partitions, as in the rows. */
   readonly partitions: readonly string[]
-  /** The same by the name of their topic, for people. */
+  /** The numbers of its partitions by the name of their topic, for people. */
   readonly topics: Readonly<Record<string, readonly number[]>>
-  /** It coordinates the consumer groups and transactions of these slots. */
+  /** The slots whose consumer groups and transactions the group coordinates. */
   readonly coordinatorSlots: readonly number[]
 }
 
@@ -49,13 +49,13 @@ export function offlineGroupOf(
 /** For each partition and each slot, the rows of the last list that had it. */
 export class LastRows {
   readonly #partitions = new Map<string, PartitionRow>()
-  /** By partition. */
+  /** The rows of share groups, by partition. */
   readonly #shares = new Map<string, BackupRow[]>()
   readonly #slots = new Map<number, readonly BackupRow[]>()
-  /** The highest of all lists. A split may have given the partitions to a group that none of them knows. */
+  /** The highest values in all lists, over all groups: a split may have given the partitions to a group that no list knows. */
   readonly #highest = { producerId: 0, index: 1, term: 1 }
 
-  /** Lists are added in the order of their time. */
+  /** Adds a list. Lists must be added oldest first. */
   add(rows: readonly BackupRow[], offline: readonly Lacking[]): void {
     const highest = this.#highest
     for (const row of rows) {
@@ -65,7 +65,7 @@ export class LastRows {
         highest.term = Math.max(highest.term, row.term)
       }
       if (row.kind !== 'partition') continue
-      // The keys of a later backup include those that came too late for this list.
+      // `late` is dropped, because the keys of a later backup include the transactions that came too late for this list.
       this.#partitions.set(row.name, { ...row, late: undefined })
       this.#shares.set(row.name, [])
     }
@@ -77,7 +77,10 @@ export class LastRows {
       if (!lacking.has(slot)) this.#slots.set(slot, bySlot.get(slot) ?? [])
   }
 
-  /** `rows` with what they lack of the `offline` groups. `base` is older than all added lists. What none has stays empty. */
+  /**
+   * Returns `rows`, completed with the last known rows of the `offline` groups. `base` is a list that is older than all added
+   * ones. A partition that no list has stays empty.
+   */
   complete(
     rows: readonly BackupRow[],
     offline: readonly Lacking[],
@@ -114,7 +117,7 @@ export class LastRows {
       if (row.kind === 'head')
         return { ...row, producerId: Math.max(row.producerId, highestOf('producerId')) }
       if (row.kind !== 'offset') return row
-      // Its consumer would skip the records that get these offsets after a restore.
+      // An offset beyond the saved end is lowered, or its consumer would skip the records that get these offsets after a restore.
       const end = ends.get(row.partition) ?? row.offset
       return row.offset > end ? { ...row, offset: end, leaderEpoch: -1 } : row
     })
@@ -122,8 +125,9 @@ export class LastRows {
 }
 
 /**
- * The first group numbers transactions by its log. If it is offline, other partitions have markers with numbers beyond its saved
- * index, which the backups of a restored cluster would take for undecided. So its log continues far later.
+ * Returns the rows with the log of the first group moved far ahead, if that group is offline. It numbers transactions by its log
+ * index, so other partitions have markers with numbers beyond its saved index, which the backups of a restored cluster would take
+ * for undecided.
  */
 export function beyondUnsavedTransactions(
   rows: readonly BackupRow[],

@@ -2,10 +2,10 @@
 import { crc32c } from '../../base/util/index.ts'
 import type { AbortedTransaction } from '../state/index.ts'
 
-/** Each can be repeated, and sent to another node than the one before. */
+/** A request of a restore. Each can be repeated, and sent to another node than the one before. */
 export type RestoreStep = InspectStep | BeginStep | GroupsStep | WriteStep | FinishStep
 
-/** Changes nothing. */
+/** Asks what the cluster has of a topic and its schemas, and changes nothing. */
 export interface InspectStep {
   readonly step: 'inspect'
   readonly topic: string
@@ -16,7 +16,7 @@ export interface InspectStep {
 export interface BeginStep {
   readonly step: 'begin'
   readonly topic: string
-  /** Names the saved content. */
+  /** Identifies the saved content, so that a repeated restore recognises its own topic. */
   readonly source: string
   /** A topic of this name may be deleted. */
   readonly replaces: boolean
@@ -25,7 +25,7 @@ export interface BeginStep {
   readonly replicationFactor?: number | undefined
 }
 
-/** How far groups have read. The state of a share group is in hex. */
+/** Restores how far groups have read. The state of a share group is in hex. */
 export interface GroupsStep {
   readonly step: 'groups'
   readonly id: string
@@ -38,8 +38,8 @@ export type GroupPlace = { readonly group: string; readonly partition: number } 
 )
 
 /**
- * Comes with the bytes from `position` on, of whole batches with `size` bytes. A node keeps pieces in memory until it has the
- * last one. The other fields are those of `RestoreCommand`.
+ * Carries a piece of whole batches that have `size` bytes together: their bytes from `position` on. A node keeps pieces in memory
+ * until it has the last one. The other fields are those of `RestoreCommand`.
  */
 export interface WriteStep {
   readonly step: 'write'
@@ -62,7 +62,7 @@ export interface FinishStep {
 export interface RestoreResponses {
   readonly inspect: {
     readonly topic: FoundTopic | undefined
-    /** By id, for those that the registry has. */
+    /** The checksums of the requested schemas that the registry has, by id. */
     readonly schemas: Readonly<Record<number, number>>
   }
   readonly begin: FoundTopic
@@ -75,21 +75,27 @@ export interface RestoreResponses {
 export interface FoundTopic {
   readonly id: string
   readonly restore: TopicRestore | undefined
-  /** Only if a restore has created it. They may be behind. */
+  /** The end offsets of the partitions, which may be stale. Empty unless a restore has created the topic. */
   readonly ends: readonly number[]
 }
 
-/** In the catalog entry of a topic that comes from a backup. */
+/** The mark in the catalog entry of a topic that comes from a backup. */
 export interface TopicRestore {
   readonly source: string
   /** Clients do not see the topic yet. */
   readonly isRunning?: true
 }
 
-/** `restart` deletes an unfinished restore of other content, which no client has seen. */
+/**
+ * What a restore does about the topic of its name. `restart` deletes an unfinished restore of other content, which no client has
+ * seen.
+ */
 export type RestoreAction = 'create' | 'continue' | 'restart' | 'replace' | 'nothing' | 'refuse'
 
-/** A finished restore is never done again, because clients may have written since. */
+/**
+ * Returns what a restore does about the topic that it found. A finished restore is never done again, because clients may have
+ * written since.
+ */
 export function restoreActionOf(
   found: { readonly restore?: TopicRestore | undefined } | undefined,
   { source, replaces }: Pick<BeginStep, 'source' | 'replaces'>,
@@ -101,7 +107,10 @@ export function restoreActionOf(
   return replaces ? 'replace' : 'refuse'
 }
 
-/** Why a value from a client is no step. Numbers and texts go into commands, which every replica must be able to apply. */
+/**
+ * Returns why a value from a client is no valid step, or undefined if it is one. Its numbers and texts go into commands, which
+ * every replica must be able to apply.
+ */
 export function restoreStepProblem(step: RestoreStep): string | undefined {
   const hasForm = (counts: unknown[], texts: unknown[]): boolean =>
     counts.every((each) => Number.isSafeInteger(each) && Number(each) >= 0) &&
@@ -141,7 +150,7 @@ export function schemaEntryName(id: number): string {
   return `schemas/id/${id}`
 }
 
-/** Of the text of a schema, which follows the first line of its entry. */
+/** Returns the checksum of the text of a schema, which follows the first line of its entry. */
 export function schemaChecksumOf(entry: Uint8Array): number {
   return crc32c(entry.subarray(entry.indexOf(10) + 1))
 }

@@ -19,7 +19,7 @@ export interface RestoredGroup {
   readonly chunks: Iterable<Uint8Array>
 }
 
-/** It gets all consumer groups and transactions, wherever they were. */
+/** The first group gets all consumer groups and transactions, whichever group coordinated them before. */
 const firstGroup = 1
 /** Kafka's default for `segment.bytes`. */
 const segmentBytesDefault = 1024 * 1024 * 1024
@@ -53,7 +53,8 @@ export async function* restoreTopics(
   const [head] = backup.rows
   if (head?.kind !== 'head') throw new QuorateError('data-damaged', 'the backup of topics has no head')
   const groups = backup.rows.filter((row): row is PartitionGroupRow => row.kind === 'eventGroup')
-  // A transaction has the index of the entry that began it, in the log of the first group. Other numbers are not restored.
+  // The number of a transaction is the index of the entry that began it, in the log of the first group. Numbers with a slot are
+  // not restored.
   const lastTransaction = groups.find(({ number }) => number === firstGroup)?.index ?? 0
   for (const { number: group, index, term } of groups) {
     const log = await restoreGroup(disk, backup, { group, directory: `${directory}/${group}` }, advance)
@@ -124,7 +125,7 @@ export function undecidedIn({ undecided }: HeadRow): UndecidedTransactions {
   return { ...undecided, open: new Set(undecided.open) }
 }
 
-/** By topic id. */
+/** Returns `segment.bytes` of the topics that set it, by topic id. */
 function segmentSizes(rows: TopicBackup['rows']): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>()
   for (const row of rows) {
@@ -167,7 +168,7 @@ class SegmentWriter {
     }
   }
 
-  /** Everything is durable then. */
+  /** Completes the present segment, and resolves when everything is durable. */
   async close(): Promise<void> {
     const file = this.#file
     if (file === undefined) return

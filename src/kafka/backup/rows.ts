@@ -34,16 +34,16 @@ export type BackupRow =
 
 export interface HeadRow {
   readonly kind: 'head'
-  /** 2 if it has `afterInSlots`, without which a restore would abort committed transactions. */
+  /** 2 if `undecided` has `afterInSlots`: a release that ignored this field would abort committed transactions. */
   readonly format: 1 | 2
   readonly cluster: string
   /** The id of the data directory of each member that has started, by the id of the member. All are in hex. */
   readonly directories?: Readonly<Record<string, string>>
-  /** The revision of the keys that were saved before. Only in a directory. */
+  /** The revision of the keys that were saved before. It is set only in a list that is stored in a backup directory. */
   readonly revision?: number
-  /** Producers have ids of this size. */
+  /** A producer id that was issued for this backup. A restored cluster begins its ids far above it. */
   readonly producerId: number
-  /** Transactions whose outcome was open, and the largest number of one that had begun. */
+  /** `open` has the transactions whose outcome was open. Those with a number above `after` had not begun. */
   readonly undecided: {
     readonly after: number
     readonly open: readonly number[]
@@ -75,15 +75,15 @@ export interface PartitionRow {
   readonly end: number
   /** Some records before this offset are missing, because newer ones have their keys. */
   readonly compactedEnd: number
-  /** Records can go although later ones stay. */
+  /** The partition is subject to compaction, so records can be removed although earlier ones stay. */
   readonly isCompacted: boolean
-  /** Leader epoch and first offset. */
+  /** Each leader epoch with its first offset. */
   readonly epochs: readonly (readonly [number, number])[]
-  /** Producer id, first offset and offset of the marker. */
+  /** For each aborted transaction: its producer id, its first offset and the offset of its marker. */
   readonly aborted: readonly (readonly [number, number, number])[]
-  /** Not in a directory: the base offsets of the batches whose transactions came after the saved keys. */
+  /** The base offsets of the batches whose transactions came after the saved keys. It is not stored in a backup directory. */
   readonly late?: readonly number[] | undefined
-  /** Only in a directory. */
+  /** The files with the batches. It is set only in a list that is stored in a backup directory. */
   readonly files?: readonly BatchFile[]
 }
 
@@ -149,7 +149,7 @@ export class RowReader {
     this.rows.push(row)
   }
 
-  /** Error: `data-damaged` if the last line is missing. */
+  /** Returns all rows. Error: `data-damaged` if the last line is missing. */
   finish(): readonly BackupRow[] {
     if (!this.isComplete || this.#rest.length > 0) throw damaged()
     return this.rows

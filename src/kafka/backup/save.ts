@@ -14,7 +14,7 @@ import {
 
 /** A member of the cluster whose topics are saved. */
 export interface BackupSource {
-  /** The lines of the state. A hold stops compaction and keeps deleted records until the caller ends this. */
+  /** Yields the encoded rows. A hold stops compaction and keeps deleted records until the caller ends the generator. */
   open(): AsyncGenerator<Uint8Array, void, void>
   read(partition: string, offset: number, end: number): AsyncIterable<ReadPart>
 }
@@ -24,7 +24,7 @@ interface ReadPart {
   readonly batches: Uint8Array
   /** Records before this offset are deleted by now. */
   readonly start: number
-  /** Set in the last part. Without it, the topic was deleted. */
+  /** True in the last part. If the parts end without it, the topic was deleted. */
   readonly complete: boolean
 }
 
@@ -34,10 +34,10 @@ export interface SaveOptions {
   readonly source: BackupSource
   /** Revision of the keys that were saved before. */
   readonly revision: number
-  /** From `withOpenTopics`, before those keys were saved. */
+  /** The rows that `withOpenTopics` gave before those keys were saved; see `beginning.ts`. */
   readonly beginning?: readonly BackupRow[] | undefined
   readonly advance: Advance
-  /** Throws if the directory is not for this cluster. Nothing is changed before. */
+  /** Throws if the directory is not for this cluster. It is called before any file is changed. */
   readonly checkCluster?: (head: HeadRow) => void
 }
 
@@ -96,7 +96,7 @@ export async function withOpenTopics<Result>(
   }
 }
 
-/** Returns undefined if the topic was deleted meanwhile. */
+/** Saves the batches of a partition, and returns its row with its files. Undefined if the topic was deleted meanwhile. */
 async function savePartition(
   options: SaveOptions,
   { late, ...row }: PartitionRow,

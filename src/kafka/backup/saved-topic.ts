@@ -11,7 +11,7 @@ import type { BackupRow, HeadRow, PartitionRow } from './rows.ts'
 export interface SavedTopic extends Pick<BeginStep, 'source' | 'configuration' | 'replicationFactor'> {
   readonly name: string
   readonly head: HeadRow
-  /** By their numbers. */
+  /** The rows of the partitions, by their numbers. */
   readonly partitions: readonly PartitionRow[]
   readonly places: readonly GroupPlace[]
   /** The checksum of each schema in its subjects, by id. */
@@ -20,7 +20,7 @@ export interface SavedTopic extends Pick<BeginStep, 'source' | 'configuration' |
 
 export interface RestoredBatch {
   readonly bytes: Uint8Array
-  /** Set if it is the marker of this transaction. */
+  /** The transaction that this batch aborts, if it is such a marker. */
   readonly aborted: AbortedTransaction | undefined
 }
 
@@ -39,7 +39,7 @@ export function savedTopicIds(rows: readonly BackupRow[]): ReadonlyMap<string, s
   return ids
 }
 
-/** Undefined if the backup lacks it. Error: `data-damaged`. */
+/** Returns a topic of a backup, or undefined if the backup lacks it. Error: `data-damaged`. */
 export function findSavedTopic(rows: readonly BackupRow[], name: string): SavedTopic | undefined {
   const catalog = catalogOf(rows)
   const entry = catalog.get(topicPrefix + name)
@@ -89,7 +89,7 @@ function catalogOf(rows: readonly BackupRow[]): ReadonlyMap<string, string> {
   return new Map(rows.flatMap((row) => (row.kind === 'catalog' ? [[row.name, row.value]] : [])))
 }
 
-/** Those of the two subjects that serializers use by default. */
+/** Returns the checksums, by id, of the schemas in the two subjects that serializers use for a topic by default. */
 function schemasOf(catalog: ReadonlyMap<string, string>, topic: string): ReadonlyMap<number, number> {
   const schemas = new Map<number, number>()
   for (const part of ['key', 'value']) {
