@@ -1,9 +1,11 @@
 /**
- * Requests and responds of the classic group protocol. Fields have the names and meanings of Kafka's messages JoinGroup,
+ * Requests and responses of the classic group protocol. Fields have the names and meanings of Kafka's messages JoinGroup,
  * SyncGroup, Heartbeat, LeaveGroup, ListGroups and DescribeGroups. Times are in milliseconds.
  */
 
-/** As ListGroups and DescribeGroups name them. A group that does not exist is `Dead` for DescribeGroups. */
+/**
+ * The states of a group, as ListGroups and DescribeGroups name them. For DescribeGroups, a group that does not exist is `Dead`.
+ */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 export interface GroupProtocol {
@@ -22,10 +24,10 @@ export interface JoinRequest {
   readonly clientId: string
   readonly clientHost: string
   readonly sessionTimeoutMs: number
-  /** Negative (version 0 has no such field): the session timeout. */
+  /** If it is negative (version 0 has no such field), the session timeout applies. */
   readonly rebalanceTimeoutMs: number
   readonly protocolType: string
-  /** The member prefers earlier ones. */
+  /** The protocols that the member supports, the preferred one first. */
   readonly protocols: readonly GroupProtocol[]
   readonly reason: string | undefined
 }
@@ -39,7 +41,7 @@ export interface JoinResult {
   readonly leader: string
   readonly skipAssignment: boolean
   readonly memberId: string
-  /** Only for the leader. */
+  /** The members of the generation. Only the leader gets them. */
   readonly members: readonly JoinedMember[]
 }
 
@@ -74,7 +76,7 @@ export interface SyncResult {
 
 export interface LeaveRequest {
   readonly groupId: string
-  /** One before version 3. An administrator removes a static member with an empty `memberId`. */
+  /** The members that leave; before version 3 exactly one. An administrator removes a static member with an empty `memberId`. */
   readonly members: readonly {
     readonly memberId: string
     readonly groupInstanceId: string | undefined
@@ -123,7 +125,7 @@ export interface RebalanceEvent {
    * - `interrupted`: the next rebalance began before the assignments were distributed.
    */
   readonly outcome: 'stable' | 'empty' | 'interrupted'
-  /** For people: first what started it, then what else happened before its end. */
+  /** A text for people: first what started the rebalance, then what else happened before its end. */
   readonly cause: string
   /** The member that started it, and its host. */
   readonly memberId: string
@@ -142,9 +144,9 @@ export interface GroupLimits {
   readonly initialDelayMs: number
   readonly groupsMax: number
   readonly membersPerGroupMax: number
-  /** Names, metadata and assignments of one group. Its saved state is about as large. */
+  /** The limit for the names, metadata and assignments of one group. Its saved state is about as large. */
   readonly bytesPerGroupMax: number
-  /** The same, of all groups. */
+  /** The same limit for all groups together. */
   readonly bytesMax: number
 }
 

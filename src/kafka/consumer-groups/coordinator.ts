@@ -26,7 +26,7 @@ export interface CoordinatorOptions {
   readonly saved: ReadonlyMap<string, Uint8Array>
   /** The coordinator begins at this time. */
   readonly nowMs: number
-  /** All protocols save their groups here. The owner clears it after `close`. */
+  /** The queue through which all protocols save their groups. Its owner clears it after `close`. */
   readonly saves: SaveQueue
 }
 
@@ -90,12 +90,12 @@ export class GroupCoordinator {
     return this.#groups.byId.has(groupId)
   }
 
-  /** Whether a rebalance has begun of which members still have to learn. */
+  /** Whether any group waits for its members to join a rebalance. */
   get isAwaiting(): boolean {
     return this.#preparing.size > 0
   }
 
-  /** These members. */
+  /** Yields the members that have not joined the rebalance of their group yet. */
   *awaited(): Iterable<{ readonly clientId: string; readonly clientHost: string }> {
     for (const group of this.#preparing) yield* group.awaited()
   }
@@ -186,7 +186,7 @@ export class GroupCoordinator {
     })
   }
 
-  /** Undefined: there is no such group. */
+  /** Returns the description of a group, or undefined if there is no such group. */
   describe(groupId: string): DescribedGroup | undefined {
     return this.#groups.byId.get(groupId)?.describe()
   }
@@ -206,7 +206,7 @@ export class GroupCoordinator {
     this.#preparing.clear()
   }
 
-  /** Undefined if there are too many groups. */
+  /** Creates a group. Returns undefined if there are too many groups and none is empty. */
   #create(groupId: string, nowMs: number): ConsumerGroup | undefined {
     const { groupsMax } = this.#options.limits
     if (!makeRoom(this.#groups, groupsMax, (oldest) => this.#forget(oldest))) return undefined

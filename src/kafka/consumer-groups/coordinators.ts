@@ -30,7 +30,10 @@ export interface GroupCoordinatorsOptions {
   readonly epochLimits: EpochGroupLimits
   epochSettingsOf(groupId: string): EpochGroupSettings
   shareSettingsOf(groupId: string): EpochGroupSettings
-  /** No further group begins while all together need more memory. Existing groups continue. Default: only `limits`. */
+  /**
+   * Returns the memory limit for all groups together. Above it, no new group is created, and existing ones continue. Default:
+   * only `limits` apply.
+   */
   bytesMax?(): number
   readonly topics: TopicTable
   /** The coordinator begins at this time. */
@@ -38,19 +41,21 @@ export interface GroupCoordinatorsOptions {
   /** A new id that never repeats. It begins with `prefix`. */
   nextMemberId(prefix: string): string
   log(event: RebalanceEvent): void
-  /** Makes the state durable, undefined deletes it, and then calls `saved`. One call for a group at a time. */
+  /**
+   * Must make the state durable, or delete it if it is undefined, and then call `saved`. There is one call for a group at a time.
+   */
   save(groupId: string, state: Uint8Array | undefined): void
 }
 
-/** Clients try again after this code. */
+/** The refusal of a new group when memory is short. Clients try again after this code. */
 const noRoom = refuse(errorCodes.coordinatorNotAvailable, 'the node has no memory for another group')
 
 /**
  * The coordinators of all protocols.
  *
  * Invariant: a group id belongs to one protocol at a time. A consumer group without members changes to the protocol of whoever
- * joins, and keeps its committed offsets. A share group is one until it is deleted, because its place in a partition is no
- * offset.
+ * joins, and keeps its committed offsets. A share group stays a share group until it is deleted, because its progress in a
+ * partition is not an offset.
  */
 export class GroupCoordinators {
   readonly classic: GroupCoordinator
@@ -82,7 +87,7 @@ export class GroupCoordinators {
     return Math.min(this.classic.dueMs, this.epochs.dueMs, this.shares.dueMs, this.#saves.dueMs)
   }
 
-  /** Topics were created, changed or deleted. `topics` is not changed later. */
+  /** Replaces the topic table after topics were created, changed or deleted. The caller must not change `topics` later. */
   setTopics(topics: TopicTable): void {
     this.epochs.setTopics(topics)
     this.shares.setTopics(topics)
@@ -138,7 +143,7 @@ export class GroupCoordinators {
    */
   checkCommit(version: number, request: MemberRequest, nowMs: number): number {
     const { groupId, generationId } = request
-    // Its members acknowledge records instead.
+    // The members of a share group acknowledge records, and commit no offsets.
     if (this.shares.has(groupId)) return errorCodes.groupIdNotFound
     if (this.epochs.has(groupId)) {
       // Older versions have no error for a member that has to learn its new epoch.
@@ -177,7 +182,7 @@ export class GroupCoordinators {
     else this.shares.create(groupId, nowMs, this.#respondOnce(respond))
   }
 
-  /** The save responds, or `close` does. */
+  /** Wraps `respond` so that it is called once: by the save, or by `close` if that comes first. */
   #respondOnce(respond: (errorCode: number) => void): (errorCode: number) => void {
     this.#waiting.add(respond)
     return (errorCode) => {
@@ -193,7 +198,7 @@ export class GroupCoordinators {
     return this.has(groupId) || this.classic.bytes + this.epochs.bytes + this.shares.bytes <= this.#bytesMax()
   }
 
-  /** The state that `save` got last for this group is durable, or could not be saved. */
+  /** Reports the outcome of the last `save` for this group: 0 if the state is durable, or else an error code. */
   saved(groupId: string, errorCode: number, nowMs: number): void {
     this.#saves.ended(groupId, errorCode, nowMs)
   }

@@ -15,16 +15,16 @@ type Assignor = (members: readonly Subscriber[], topics: TopicTable) => Assignme
 
 export const defaultAssignor = 'uniform'
 
-/** By the names that clients use. */
+/** The assignors, by the names that clients use. */
 export const assignors: ReadonlyMap<string, Assignor> = new Map([
   [defaultAssignor, assignUniformly],
   ['range', assignRanges],
 ])
 
 /**
- * Everyone gets about the same number of partitions and keeps as many as possible. First, the numbers are found as if nobody
- * had anything; members with more partitions come first then, so that a remainder does not move. Then members keep what they
- * have up to their number, and the rest is distributed.
+ * Gives each member about the same number of partitions, and lets it keep as many as possible. First, each member's quota is
+ * computed as if nobody had anything; members with more partitions come first, so that a remainder does not move. Then members
+ * keep what they have up to their quota, and the rest is distributed.
  */
 function assignUniformly(members: readonly Subscriber[], topics: TopicTable): Assignment {
   const sorted = [...members].sort((a, b) => b.target.size - a.target.size || compareTexts(a.id, b.id))
@@ -55,8 +55,8 @@ function assignUniformly(members: readonly Subscriber[], topics: TopicTable): As
 }
 
 /**
- * Each topic is cut into ranges, one for each of its subscribers. So equal partitions of similar topics have one owner. Static
- * members come first, because their order lasts.
+ * Cuts each topic into ranges, one for each of its subscribers. So partitions with the same number in similar topics have one
+ * owner. Static members come first, because their order survives restarts.
  */
 function assignRanges(members: readonly Subscriber[], topics: TopicTable): Assignment {
   const sorted = [...members].sort((a, b) => {
@@ -81,12 +81,12 @@ function assignRanges(members: readonly Subscriber[], topics: TopicTable): Assig
 interface TopicSubscribers {
   readonly id: string
   readonly partitionCount: number
-  /** One array for all topics with the same subscribers. */
+  /** The subscribers of the topic. Topics with the same subscribers share one array. */
   readonly members: readonly Subscriber[]
   readonly subscribed: ReadonlySet<Subscriber>
 }
 
-/** The topics that exist and that someone wants, by name. */
+/** Returns the topics that exist and have a subscriber, sorted by name. */
 function subscribersOf(members: readonly Subscriber[], topics: TopicTable): TopicSubscribers[] {
   // Members with the same pattern share their array, so the work does not grow with members times topics.
   const classes = [...Map.groupBy(members.keys(), (i) => members[i]?.topics ?? [])]
@@ -117,7 +117,10 @@ function subscribersOf(members: readonly Subscriber[], topics: TopicTable): Topi
   return result
 }
 
-/** Loads that only grow. It finds the member with the lowest load of a list without a search through the whole list. */
+/**
+ * Counts the partitions of each member. Counts only grow, so it finds the least loaded member of a list without scanning all of
+ * it.
+ */
 class Levels {
   readonly #loads: Map<Subscriber, number>
   /** For each list: all members before `next` have a load above `level`. */
@@ -135,7 +138,7 @@ class Levels {
     this.#loads.set(member, this.of(member) + 1)
   }
 
-  /** Adds one to the lowest of `members`, which are not empty, and returns it. */
+  /** Adds a partition to the least loaded of `members`, which must not be empty, and returns that member. */
   add(members: readonly Subscriber[]): Subscriber {
     const cursor = this.#cursors.get(members) ?? { level: 0, next: 0 }
     this.#cursors.set(members, cursor)

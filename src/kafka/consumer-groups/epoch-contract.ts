@@ -1,5 +1,5 @@
 /**
- * Requests and responds of the newer group protocol (KIP-848), in which the server assigns the partitions. Fields have the names
+ * Requests and responses of the newer group protocol (KIP-848), in which the server assigns the partitions. Fields have the names
  * and meanings of Kafka's messages ConsumerGroupHeartbeat and ConsumerGroupDescribe. Topic ids are 32 hexadecimal digits.
  */
 
@@ -11,7 +11,7 @@ export interface TopicPartitions {
   readonly partitions: readonly number[]
 }
 
-/** By name. */
+/** The topics of the cluster, by name. */
 export type TopicTable = ReadonlyMap<string, { readonly id: string; readonly partitionCount: number }>
 
 /** In all heartbeats but the first, undefined (and -1 for the timeout) means unchanged. */
@@ -40,7 +40,7 @@ export interface EpochHeartbeatResult {
   readonly memberId: string | undefined
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number
-  /** Undefined: unchanged. The member revokes all other partitions that it owns. */
+  /** The partitions that the member may have; it revokes all others. Undefined: unchanged. */
   readonly assignment: { readonly topicPartitions: readonly TopicPartitions[] } | undefined
 }
 
@@ -107,9 +107,9 @@ export interface EpochGroupLimits {
   readonly heartbeatIntervalMsMax: number
   readonly groupsMax: number
   readonly membersPerGroupMax: number
-  /** Names and subscriptions of one group. */
+  /** The limit for the names and subscriptions of one group. */
   readonly bytesPerGroupMax: number
-  /** The same, of all groups. */
+  /** The same limit for all groups together. */
   readonly bytesMax: number
 }
 
@@ -119,7 +119,10 @@ export interface EpochGroupSettings {
   readonly heartbeatIntervalMs: number | undefined
 }
 
-/** Kafka has the same session timeout, and always 5 s between heartbeats. With less, members learn sooner of their partitions. */
+/**
+ * Kafka has the same session timeout, and always 5 s between heartbeats. With a shorter interval, members learn sooner of their
+ * partitions.
+ */
 export const defaultEpochGroupLimits: EpochGroupLimits = {
   sessionTimeoutMs: 45_000,
   heartbeatIntervalMsMin: 1000,

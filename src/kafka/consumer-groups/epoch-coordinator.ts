@@ -19,7 +19,7 @@ import { compilePattern } from './topic-pattern.ts'
 /** The options of coordinators that assign partitions themselves. */
 export interface AssigningOptions extends CoordinatorOptions {
   readonly limits: EpochGroupLimits
-  /** A change applies from the next heartbeat of each member on. */
+  /** Returns the settings of a group. A change applies from the next heartbeat of each member on. */
   settingsOf(groupId: string): EpochGroupSettings
   readonly topics: TopicTable
 }
@@ -30,7 +30,7 @@ export interface EpochGroupCoordinatorOptions extends AssigningOptions {
   log(event: RebalanceEvent): void
 }
 
-/** As OffsetFetch names it. */
+/** The member that reads offsets, with the fields of an OffsetFetch request. */
 interface OffsetReader {
   readonly groupId: string
   readonly memberId: string | undefined
@@ -78,7 +78,7 @@ export class EpochGroupCoordinator {
     return this.#groups.byId.has(groupId)
   }
 
-  /** Topics were created, changed or deleted. Each group notices it with its next heartbeat. `topics` is not changed later. */
+  /** Replaces the topic table, which each group notices with its next heartbeat. The caller must not change `topics` later. */
   setTopics(topics: TopicTable): void {
     this.#topics = topics
   }
@@ -141,7 +141,7 @@ export class EpochGroupCoordinator {
     return this.#groups.byId.get(groupId)?.subscribedTopics(this.#topics) ?? new Set()
   }
 
-  /** Undefined: there is no such group. */
+  /** Returns the description of a group, or undefined if there is no such group. */
   describe(groupId: string): DescribedEpochGroup | undefined {
     return this.#groups.byId.get(groupId)?.describe()
   }
@@ -172,7 +172,7 @@ export class EpochGroupCoordinator {
     this.#groups.close((group) => group.close())
   }
 
-  /** Undefined if there are too many groups. */
+  /** Creates a group. Returns undefined if there are too many groups and none is empty. */
   #create(groupId: string, nowMs: number): EpochGroup | undefined {
     const { groupsMax } = this.#options.limits
     if (!makeRoom(this.#groups, groupsMax, (oldest) => this.#forget(oldest))) return undefined
@@ -188,7 +188,7 @@ export class EpochGroupCoordinator {
   }
 }
 
-/** Validates the request itself. */
+/** Returns the refusal of a request that is invalid in itself, whatever the state of its group; otherwise undefined. */
 function problemOf(request: EpochHeartbeatRequest): ReturnType<typeof refuse> | undefined {
   const { version, memberId, memberEpoch, instanceId, serverAssignor, subscribedTopicRegex } = request
   const invalid = (text: string): ReturnType<typeof refuse> => refuse(errorCodes.invalidRequest, text)

@@ -56,7 +56,7 @@ interface Times {
   revokeEndMs: number
 }
 
-/** For a partition in the sets of targets, members and owners. */
+/** The memory that one partition takes in the sets of targets, members and owners. */
 const partitionBytes = 200
 
 /**
@@ -77,7 +77,7 @@ export class EpochGroup {
   /** The member that owns a partition, or has yet to revoke it. */
   readonly #owners = new Map<PartitionName, string>()
   #epoch = 0
-  /** Subscribed topics with their partitions, as the last targets know them. */
+  /** The subscribed topics and their partition counts, as `describeTopics` gave them for the present targets. */
   #topicsKey = ''
   #topics: TopicTable | undefined
   #rebalance: Rebalance | undefined
@@ -86,7 +86,7 @@ export class EpochGroup {
   #bytes = 0
   #targetBytes = 0
   emptySinceMs: number
-  /** When the group has to be looked at again, or earlier. */
+  /** The time at which `tick` must be called at the latest. It may be earlier than necessary. */
   wakeMs: number = Infinity
 
   constructor(id: string, environment: EpochGroupEnvironment, nowMs: number) {
@@ -118,12 +118,12 @@ export class EpochGroup {
     return this.#isSettled() ? 'Stable' : 'Reconciling'
   }
 
-  /** It has never had a member. */
+  /** Whether the group has never had a member. */
   get isUnused(): boolean {
     return this.#epoch === 0 && this.#members.size === 0
   }
 
-  /** `request` is valid in itself, and names its member. */
+  /** Handles a heartbeat. The caller has validated `request`, and has given a new member its id. */
   heartbeat(
     request: EpochHeartbeatRequest,
     topics: TopicTable,
@@ -154,11 +154,12 @@ export class EpochGroup {
     const owned = request.topicPartitions === undefined ? undefined : partitionsOf(request.topicPartitions)
     const next = this.#advance(member, owned)
     this.#renew(next, nowMs)
-    // A client that retries has lost a response, and one that sends everything wants to know everything.
+    // The response has the assignment for a client that has lost a response (it has an old epoch), and for one that sends all
+    // fields.
     const isRetry = request.memberEpoch !== member.epoch || request.rebalanceTimeoutMs >= 0
     const isChanged = isRetry || !areEqual(next.assigned, before?.assigned ?? noPartitions)
     const result = this.#responseTo(next, isChanged)
-    // Without a change, the response can still tell what an earlier request has changed.
+    // Even without a change, the response waits for pending saves, because it can reveal what an earlier request has changed.
     if (next === before) this.#environment.saves.confirm(this.id, nowMs, respondWhenSaved(respond, result))
     else this.#save(respondWhenSaved(respond, result))
     this.#endIfSettled(nowMs)
@@ -258,7 +259,7 @@ export class EpochGroup {
 
   // ---- members ------------------------------------------------------------------------------------------------
 
-  /** A client that joins: a new member, one that begins again, or a static one that is back. */
+  /** Returns the member for a client that joins, or a refusal. It may be new, begin again, or be a static member that is back. */
   #joining(request: EpochHeartbeatRequest): EpochMember | EpochHeartbeatResult {
     const { memberId, instanceId } = request
     const earlier = instanceId === undefined ? undefined : this.#instance(instanceId)
@@ -296,7 +297,8 @@ export class EpochGroup {
       return refuse(errorCodes.unknownMemberId, `member ${memberId} is not in the group`)
     }
     if (memberEpoch < 0 || memberEpoch === member.epoch) return member
-    // The response with the new epoch may have been lost. Then the client has no more than it was given.
+    // The response with the new epoch may have been lost. The old epoch is accepted if the client owns only partitions that it
+    // was given.
     const isRetry =
       memberEpoch === member.previousEpoch &&
       topicPartitions !== undefined &&
@@ -379,7 +381,7 @@ export class EpochGroup {
     if (this.#members.size === 0) this.emptySinceMs = nowMs
   }
 
-  /** After members were removed for these causes. The others learn of it with their heartbeats. */
+  /** Begins a new epoch after members were removed for these causes. The others learn of it with their heartbeats. */
   #removed(causes: readonly Cause[], topics: TopicTable, nowMs: number): void {
     if (causes.length === 0) return
     this.#retarget(causes, topics, nowMs)
@@ -436,7 +438,10 @@ export class EpochGroup {
     this.#matches.keep(new Set(Array.from(this.#members.values(), ({ topicPattern }) => topicPattern)))
   }
 
-  /** A short subscription can stand for very many partitions. They count in the total, but do not limit the group. */
+  /**
+   * Counts the memory of the targets: a short subscription can stand for very many partitions. It counts in the total of all
+   * groups, but not against the limit of this one.
+   */
   #weighTargets(): void {
     let bytes = 0
     for (const { size } of this.#targets.values()) bytes += size * partitionBytes
@@ -450,7 +455,7 @@ export class EpochGroup {
     return names.length === 0 ? matches : [...new Set([...names, ...matches])]
   }
 
-  /** The one that most members ask for. */
+  /** Returns the assignor that most members ask for. */
   #assignorName(): string {
     const votes = new Map<string, number>([[defaultAssignor, 0]])
     for (const { assignor } of this.#members.values()) {
@@ -531,7 +536,10 @@ export class EpochGroup {
   }
 }
 
-/** A response tells what the next coordinator has to know too, so it waits until that is durable. */
+/**
+ * Returns the callback of a save that sends `result`. A response waits for the save, because the next coordinator must know what
+ * it says.
+ */
 export function respondWhenSaved(respond: RespondToHeartbeat, result: EpochHeartbeatResult): Saved {
   return (errorCode) =>
     respond(errorCode === errorCodes.none ? result : refuse(errorCode, 'the group could not be saved'))

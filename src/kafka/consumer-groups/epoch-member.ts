@@ -11,7 +11,7 @@ export interface EpochMember {
   readonly clientHost: string
   readonly rebalanceTimeoutMs: number
   readonly topics: readonly string[]
-  /** It also wants all topics whose names match. Empty: none. */
+  /** A regular expression: the member also subscribes to all topics whose names match. Empty if there is none. */
   readonly topicPattern: string
   /** The assignor that it asks for. */
   readonly assignor: string | undefined
@@ -22,7 +22,7 @@ export interface EpochMember {
   readonly assigned: Partitions
   /** The partitions that it must revoke. No other member gets them before this one has confirmed that. */
   readonly revoking: Partitions
-  /** Others still have partitions of its target. */
+  /** The member waits for partitions of its target that other members still have. */
   readonly isWaiting: boolean
 }
 

@@ -69,7 +69,7 @@ function encodeMember(member: EpochMember, target: Partitions): Uint8Array {
   return writer.copy()
 }
 
-/** Error: `frame-malformed`. */
+/** Decodes the result of `encodeEpochGroup`. Error: `frame-malformed`. */
 export function decodeEpochGroup(bytes: Uint8Array): SavedEpochGroup {
   const reader = new ByteReader(bytes, 1)
   const epoch = reader.varint()

@@ -4,7 +4,7 @@ import type { EpochHeartbeatRequest, TopicTable } from './epoch-contract.ts'
 import type { EpochMember } from './epoch-member.ts'
 import { noPartitions, type Partitions, topicPartitionsOf } from './partition-sets.ts'
 
-/** For the objects of a member without names. */
+/** The memory of a member's objects, without its names. */
 const memberBytes = 500
 
 export function createMember(request: EpochHeartbeatRequest): EpochMember {
@@ -26,7 +26,7 @@ export function createMember(request: EpochHeartbeatRequest): EpochMember {
   }
 }
 
-/** The member with what the request says about it. The same object if nothing is new. */
+/** Returns the member with the subscription and the settings of the request; the same object if nothing is new. */
 export function subscribe(member: EpochMember, request: EpochHeartbeatRequest): EpochMember {
   const { subscribedTopicNames, rebalanceTimeoutMs, rackId, serverAssignor } = request
   const next = {
@@ -55,7 +55,9 @@ export function sizeOf(member: EpochMember): number {
   return texts.reduce((bytes, text) => bytes + text.length, memberBytes)
 }
 
-/** Changes with each change that affects the targets. */
+/**
+ * Returns a text of the subscribed topics and their partition counts. It differs whenever a change of topics affects the targets.
+ */
 export function describeTopics(subscribers: readonly Subscriber[], topics: TopicTable): string {
   const names = topicNamesOf(subscribers.map((subscriber) => subscriber.topics))
   const texts: string[] = []
@@ -66,7 +68,9 @@ export function describeTopics(subscribers: readonly Subscriber[], topics: Topic
   return texts.sort().join()
 }
 
-/** The same for the topics of which the targets were made: they contain each partition once. */
+/**
+ * Returns the text of `describeTopics` for the topics from which these targets were made. Targets contain each partition once.
+ */
 export function describeTargets(targets: Iterable<Partitions>): string {
   const counts = new Map<string, number>()
   for (const target of targets) {
@@ -79,7 +83,7 @@ export function describeTargets(targets: Iterable<Partitions>): string {
     .join()
 }
 
-/** Members with the same pattern share their array, which is read once. */
+/** Returns the union of the subscriptions. Members with the same pattern share one array, which is read only once. */
 export function topicNamesOf(subscriptions: readonly (readonly string[])[]): ReadonlySet<string> {
   const names = new Set<string>()
   for (const subscription of new Set(subscriptions)) for (const name of subscription) names.add(name)

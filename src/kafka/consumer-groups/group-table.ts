@@ -7,7 +7,7 @@ const pauseMsMin = 1000
 interface Group {
   readonly id: string
   readonly wakeMs: number
-  /** No member could join it, or its first member never came. */
+  /** The group never had a member, so it can be dropped without a save. */
   readonly isUnused: boolean
   postpone(ms: number): void
 }
@@ -38,7 +38,7 @@ export class GroupTable<Each extends Group> {
     }
   }
 
-  /** Call it after each change of a group. */
+  /** Drops an unused group, or schedules its next tick. Call it after each change of a group. */
   settle(group: Each): void {
     if (group.isUnused) this.byId.delete(group.id)
     else this.dueMs = Math.min(this.dueMs, group.wakeMs)
@@ -49,7 +49,7 @@ export class GroupTable<Each extends Group> {
     const lateMs = nowMs - this.dueMs
     this.dueMs = Infinity
     for (const group of this.byId.values()) {
-      // The heartbeats that came meanwhile are not read yet.
+      // After a pause of the process, deadlines are postponed: the heartbeats that came meanwhile are not read yet.
       if (lateMs > pauseMsMin) group.postpone(lateMs)
       if (group.wakeMs <= nowMs) tick(group)
       this.settle(group)
@@ -78,7 +78,7 @@ export function makeRoom<Each extends Group & { readonly state: string; readonly
   return oldest !== undefined
 }
 
-/** Heartbeats whose responses wait for a save. Each gets exactly one. */
+/** Heartbeats whose responses wait for a save. Each gets exactly one response. */
 export class PendingHeartbeats {
   readonly #pending = new Set<RespondToHeartbeat>()
 

@@ -41,11 +41,11 @@ export interface GroupEnvironment {
   readonly memory: { bytes: number }
   nextMemberId(prefix: string): string
   log(event: RebalanceEvent): void
-  /** `done` is called when this state or a later one is durable, or with an error code. */
+  /** Saves the state of a group. `done` is called when this state or a later one is durable, or with an error code. */
   save(groupId: string, encode: () => Uint8Array, done: Saved): void
 }
 
-/** If nobody can join, a rebalance is tried again after this time at the earliest. */
+/** If no member has joined, so that none can lead, a rebalance is tried again after this time at the earliest. */
 const retryMsMin = 1000
 
 /**
@@ -67,7 +67,10 @@ export class ConsumerGroup {
   #rebalance: Rebalance | undefined
   /** End of the time for JoinGroup or SyncGroup. */
   #phaseEndMs = Infinity
-  /** In the first rebalance of an empty group: until when new members can prolong it, and whether one has. */
+  /**
+   * Set during the first rebalance of an empty group: until when new members can prolong it, and whether one has come since it
+   * was last prolonged.
+   */
   #growth: { readonly endMs: number; hasGrown: boolean } | undefined
   /** The generation whose leader has sent the assignments. */
   #assignedGeneration = 0
@@ -105,12 +108,12 @@ export class ConsumerGroup {
     return this.#protocolType
   }
 
-  /** When the group has to be looked at again, or earlier. */
+  /** The time at which `tick` must be called at the latest. It may be earlier than necessary. */
   get wakeMs(): number {
     return Math.min(this.#phaseEndMs, this.#members.wakeMs)
   }
 
-  /** It has never had a generation, so nothing is lost with it. */
+  /** Whether the group has never had a generation and expects no member, so that nothing is lost if it is dropped. */
   get isUnused(): boolean {
     return this.#state === 'Empty' && this.#generation === 0 && this.#members.reservedCount === 0
   }
@@ -160,7 +163,7 @@ export class ConsumerGroup {
     return memory.bytes + bytes > limits.bytesMax ? errorCodes.policyViolation : errorCodes.none
   }
 
-  /** A client that knows its member id. */
+  /** Handles the JoinGroup of a client that knows its member id. */
   #joinAgain(request: JoinRequest, nowMs: number, respond: RespondToJoin): void {
     const { memberId, groupInstanceId, reason } = request
     if (groupInstanceId === undefined && this.#members.release(memberId)) {
@@ -177,7 +180,7 @@ export class ConsumerGroup {
     const isSame = equalProtocols(member.protocols, request.protocols)
     const isLeading = this.#state === 'Stable' && memberId === this.#leaderId
     if (this.#state !== 'PreparingRebalance' && isSame && !isLeading) {
-      // The response to its last JoinGroup was lost, or it only wants to be sure. The others need not know.
+      // The response to its last JoinGroup was lost, or it only wants to be sure. It gets the same response, without a rebalance.
       this.#members.renew(member, nowMs)
       respond(this.#responseTo(member))
       return
@@ -324,7 +327,8 @@ export class ConsumerGroup {
       return errorCodes.unknownMemberId
     const member = this.#memberOf(request)
     if (typeof member === 'number') return member
-    // It has no partitions in this generation yet. During the preparation it still has those of the last one.
+    // The member has no partitions in the new generation yet. In `PreparingRebalance` it still has those of the last one, and may
+    // commit.
     if (this.#state === 'CompletingRebalance') return errorCodes.rebalanceInProgress
     this.#members.renew(member, nowMs)
     return errorCodes.none
@@ -423,7 +427,7 @@ export class ConsumerGroup {
 
   // ---- rebalance ----------------------------------------------------------------------------------------------
 
-  /** Members came or went. */
+  /** Begins a rebalance after members came or went, or adds these causes to the one that is being prepared. */
   #changed(causes: readonly Cause[], nowMs: number): void {
     if (this.#state !== 'PreparingRebalance') {
       this.#prepare(causes, nowMs)
@@ -456,11 +460,11 @@ export class ConsumerGroup {
     if (this.#growth !== undefined) return
     const members = this.#members.all()
     if (members.some(({ hasJoined }) => !hasJoined)) return
-    // A client with a reserved id is about to join with it. Without members there is nobody who could wait.
+    // The rebalance waits for clients with a reserved id, which are about to join, unless the group has no members.
     if (this.#members.reservedCount === 0 || members.length === 0) this.#complete(nowMs)
   }
 
-  /** Everyone who has joined is in the next generation. Static members stay in any case, until their session ends. */
+  /** Begins the next generation with all members that have joined. Static members stay in any case, until their session ends. */
   #complete(nowMs: number): void {
     assert(this.#state === 'PreparingRebalance', 'only a prepared rebalance begins a generation')
     const timeoutMs = this.#rebalanceTimeoutMs()
@@ -495,7 +499,10 @@ export class ConsumerGroup {
     }
   }
 
-  /** The last leader if it has joined, else the first who has. One whose connection is lost leads only if all are. */
+  /**
+   * Returns the last leader if it has joined, or else the first member that has. One whose connection is lost leads only if no
+   * connected member has joined.
+   */
   #electLeader(): Member | undefined {
     const joined = this.#members.all().filter(({ hasJoined }) => hasJoined)
     const connected = joined.filter(({ join }) => join !== undefined)

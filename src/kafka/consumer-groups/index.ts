@@ -1,7 +1,7 @@
 /**
- * kafka/consumer-groups: the rules of Kafka's group protocols. Consumers, or the workers of Kafka Connect, share work in a
- * group. They join it, one of them decides who does what, and the coordinator tells everyone. The module is pure: requests and
- * the time are its inputs, and responds, states to save and log events are its outputs.
+ * kafka/consumer-groups: the rules of Kafka's group protocols. Consumers, or the workers of Kafka Connect, share work in a group.
+ * They join it, one of them decides who does what, and the coordinator tells everyone. The module is pure: requests and the time
+ * are its inputs, and responses, states to save and log events are its outputs.
  *
  * Terms (here, a _group_ is a consumer group, not a Raft group)
  * - generation: one composition of the group, with a number. A member outside the current one is refused.

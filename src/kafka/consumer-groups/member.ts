@@ -15,11 +15,11 @@ export interface Member {
   rebalanceTimeoutMs: number
   protocols: readonly GroupProtocol[]
   assignment: Uint8Array
-  /** It has asked to be in the next generation. */
+  /** The member has asked to be in the next generation. */
   hasJoined: boolean
-  /** Its client knows the member id or has an instance id. Else it can only become another member. */
+  /** Its client knows the member id or has an instance id, so it can come back as this member after a lost connection. */
   canReturn: boolean
-  /** It is in the generation and has not asked for its assignment. */
+  /** The member is in the generation and has not asked for its assignment. */
   owesSync: boolean
   /** Requests that wait for their response. */
   join: RespondToJoin | undefined
@@ -30,9 +30,9 @@ export interface Member {
   bytes: number
 }
 
-/** For the objects of a member, which exist even if all its names and values are empty. */
+/** The memory of a member's objects, which exist even if all its names and values are empty. */
 const memberBytes = 500
-/** The same for each protocol but the first. */
+/** The memory of the objects of each protocol but the first. */
 const protocolBytes = 200
 
 export function createMember(id: string, instanceId: string | undefined, request: JoinRequest): Member {
@@ -110,7 +110,10 @@ export function commonProtocols(members: readonly Member[]): ReadonlySet<string>
   return common ?? new Set()
 }
 
-/** Each member votes for the first of its protocols that all others know too. Undefined without members. */
+/**
+ * Returns the protocol with the most votes, or undefined without members. Each member votes for the first of its protocols that
+ * all others know too.
+ */
 export function selectProtocol(members: readonly Member[]): string | undefined {
   const common = commonProtocols(members)
   const votes = new Map<string, number>()

@@ -20,13 +20,13 @@ export class Members {
   /** The memory of all groups. */
   readonly #memory: { bytes: number }
   readonly #members = new Map<string, Member>()
-  /** Member ids of the static members. */
+  /** The member ids of the static members, by instance id. */
   readonly #instances = new Map<string, string>()
   /** Ids that clients got and have not joined with yet, and when they expire. */
   readonly #reservedIds = new Map<string, number>()
-  /** The share of this group in `memory`. */
+  /** The bytes that this group contributes to `memory`. */
   bytes: number = 0
-  /** The end of the next session, or earlier. Renewals do not change it, because they are frequent. */
+  /** The earliest end of a session, or an earlier time: renewals do not move it forward, because they are frequent. */
   wakeMs: number = Infinity
 
   constructor(limits: GroupLimits, memory: { bytes: number }) {
@@ -42,7 +42,7 @@ export class Members {
     return this.#reservedIds.size
   }
 
-  /** In the order in which they came. A copy, so that members can be removed meanwhile. */
+  /** Returns the members in the order in which they came. It is a copy, so members can be removed during a loop over it. */
   all(): Member[] {
     return [...this.#members.values()]
   }
@@ -71,7 +71,7 @@ export class Members {
     this.weigh(member)
   }
 
-  /** Its waiting requests get the error code. */
+  /** Removes a member. Its waiting requests get the error code. */
   remove(member: Member, errorCode: number): void {
     this.#members.delete(member.id)
     if (member.instanceId !== undefined) this.#instances.delete(member.instanceId)
@@ -79,12 +79,12 @@ export class Members {
     const { join, sync } = member
     member.join = undefined
     member.sync = undefined
-    // A client that is unknown begins again without an id.
+    // A client that is told that it is unknown gets no id, so that it begins again as a new member.
     join?.(joinError(errorCode, errorCode === errorCodes.unknownMemberId ? '' : member.id))
     sync?.(syncError(errorCode))
   }
 
-  /** To be called when names, metadata or assignment of the member have changed. */
+  /** Updates the memory counts. Call it when the names, the metadata or the assignment of the member have changed. */
   weigh(member: Member): void {
     const bytes = sizeOfMember(member)
     this.#count(bytes - member.bytes)
@@ -95,7 +95,7 @@ export class Members {
 
   reserve(id: string, endMs: number): void {
     const [oldest] = this.#reservedIds.keys()
-    // The client of the oldest id is told that it is unknown, and begins again.
+    // At the limit, the oldest reserved id is dropped. Its client is told that it is unknown, and begins again.
     if (this.#reservedIds.size >= this.#limits.membersPerGroupMax && oldest !== undefined)
       this.release(oldest)
     this.#reservedIds.set(id, endMs)
@@ -103,7 +103,7 @@ export class Members {
     this.#wakeAt(endMs)
   }
 
-  /** Whether the id was reserved. It no longer is. */
+  /** Ends the reservation of an id, and returns whether there was one. */
   release(id: string): boolean {
     if (!this.#reservedIds.delete(id)) return false
     this.#count(-id.length)
@@ -159,7 +159,7 @@ export class Members {
 
   // ---- sessions -----------------------------------------------------------------------------------------------
 
-  /** The session of a member does not end while it waits for a response. */
+  /** Restarts the session of a member, unless it waits for a response: its session cannot end then. */
   renew(member: Member, nowMs: number): void {
     if (member.join !== undefined || member.sync !== undefined) return
     member.deadlineMs = nowMs + member.sessionTimeoutMs

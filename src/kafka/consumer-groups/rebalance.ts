@@ -28,7 +28,7 @@ export class Rebalance {
     if (this.#causes.length < causesMax) this.#causes.push(cause)
   }
 
-  /** The event of its end. */
+  /** Returns the log event for the end of the rebalance. */
   end(
     facts: Pick<RebalanceEvent, 'groupId' | 'generationId' | 'outcome' | 'memberCount'>,
     nowMs: number,
@@ -48,7 +48,7 @@ export class Rebalance {
 
 type Named = Pick<Member, 'id' | 'instanceId' | 'clientHost'>
 
-/** The member and what it did, with the reason that its client gave. */
+/** Returns a cause that names the member and what it did, with the reason that its client gave. */
 export function causeOf(member: Named, what: string, reason?: string): Cause {
   return { text: `${nameOf(member)} ${what}${reason ? `: ${shorten(reason, reasonLengthMax)}` : ''}`, member }
 }
@@ -62,7 +62,7 @@ export function nameOf({ id, instanceId }: Pick<Member, 'id' | 'instanceId'>): s
   return instanceId === undefined ? name : `${name} (instance ${shorten(instanceId, nameLengthMax)})`
 }
 
-/** Clients choose these strings, and a line of the log has to stay readable. */
+/** Cuts a string that a client has chosen, so that a line of the log stays readable. */
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}...`
 }

@@ -11,14 +11,17 @@ interface Save {
   readonly waiting: Saved[]
   /** The next state to save. A newer state replaces an older one that was not begun. */
   next: { readonly encode: Encode; readonly waiting: Saved[] } | undefined
-  /** Saves of this group that failed one after the other. */
+  /** The number of consecutive saves of this group that have failed. */
   failureCount: number
   /** The save has failed, and begins again at this time. Undefined while it is under way. */
   retryMs: number | undefined
 }
 
 const retries: BackoffPolicy = { firstMs: 1_000, maxMs: 60_000 }
-/** This takes five minutes. A coordinator that could save nothing for so long is about to be replaced. */
+/**
+ * The retries end after this many, which take five minutes. A coordinator that could save nothing for so long is about to be
+ * replaced.
+ */
 const retryCountMax = 10
 
 /**
@@ -33,12 +36,12 @@ export class SaveQueue {
   /** When `tick` has to be called next. */
   dueMs: number = Infinity
 
-  /** `begin` makes the state durable, undefined deletes it, and then `ended` is called. */
+  /** `begin` must make the state durable, or delete it if it is undefined, and then call `ended`. */
   constructor(begin: (groupId: string, state: Uint8Array | undefined) => void) {
     this.#begin = begin
   }
 
-  /** `done` is called when this state or a later one is durable, or with an error code. */
+  /** Saves the state that `encode` returns. `done` is called when this state or a later one is durable, or with an error code. */
   add(groupId: string, encode: Encode, done: Saved): void {
     const save = this.#saves.get(groupId)
     const isUnderWay = save !== undefined && save.retryMs === undefined
@@ -61,12 +64,12 @@ export class SaveQueue {
     else (save.next ?? save).waiting.push(done)
   }
 
-  /** The save of this group that is under way has ended. */
+  /** Reports the outcome of the save that is under way for this group. */
   ended(groupId: string, errorCode: number, nowMs: number): void {
     const save = this.#saves.get(groupId)
     if (save === undefined) return
     const failureCount = errorCode === errorCodes.none ? 0 : save.failureCount + 1
-    // Before the callbacks, because they can add still newer states.
+    // The next save is set up before the callbacks run, because they can add still newer states.
     if (save.next !== undefined) this.#start(groupId, save.next.encode, save.next.waiting, failureCount)
     else if (failureCount === 0) this.#saves.delete(groupId)
     else this.#retryLater(save, failureCount, nowMs)

@@ -14,7 +14,7 @@ import { ShareGroup, shareGroupVersion } from './share-group.ts'
 
 const tickDistanceMs = 100
 
-/** Rules for `respond`, `nowMs` and `dueMs` as in `GroupCoordinator`. */
+/** The coordinator of share groups. The rules for `respond`, `nowMs` and `dueMs` are those of `GroupCoordinator`. */
 export class ShareGroupCoordinator {
   readonly #options: AssigningOptions
   readonly #environment: EpochGroupEnvironment
@@ -46,7 +46,7 @@ export class ShareGroupCoordinator {
     return this.#groups.byId.has(groupId)
   }
 
-  /** Topics were created, changed or deleted. Members notice it with their next heartbeat. `topics` is not changed later. */
+  /** Replaces the topic table, which members notice with their next heartbeat. The caller must not change `topics` later. */
   setTopics(topics: TopicTable): void {
     this.#topics = topics
   }
@@ -86,7 +86,7 @@ export class ShareGroupCoordinator {
     })
   }
 
-  /** Undefined: there is no such group. */
+  /** Returns the description of a group, or undefined if there is no such group. */
   describe(groupId: string): DescribedShareGroup | undefined {
     return this.#groups.byId.get(groupId)?.describe(this.#topics)
   }
@@ -118,7 +118,10 @@ export class ShareGroupCoordinator {
     this.#groups.close((group) => group.close())
   }
 
-  /** Undefined if there are too many groups. An empty one keeps its place in the topics, so none is deleted for a new one. */
+  /**
+   * Creates a group, or returns undefined if there are too many. No empty group is evicted, because it still has its progress in
+   * the topics.
+   */
   #create(groupId: string): ShareGroup | undefined {
     if (this.#groups.byId.size >= this.#options.limits.groupsMax) return undefined
     const group = new ShareGroup(groupId, this.#environment)
@@ -127,7 +130,7 @@ export class ShareGroupCoordinator {
   }
 }
 
-/** Validates the request itself. */
+/** Returns why a request is invalid in itself, whatever the state of its group; otherwise undefined. */
 function problemOf({
   groupId,
   memberId,

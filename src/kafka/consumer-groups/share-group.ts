@@ -25,7 +25,7 @@ interface ShareMember {
   readonly rackId: string | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** In order. */
+  /** The subscribed topics, sorted by name. */
   readonly topics: readonly string[]
   /** The group's epoch when the member got its last assignment. */
   readonly epoch: number
@@ -42,12 +42,13 @@ interface Contact {
   assigned: string | undefined
 }
 
-/** For the objects of a member without names. */
+/** The memory of a member's objects, without its names. */
 const memberBytes = 500
 
 /**
- * Every member may take records from all partitions of its topics. So who joins or leaves changes nothing for the others, and a
- * consumer is never without work while there are records. Kafka gives each partition only to some members of a large group.
+ * Every member may take records from all partitions of its topics. So a member that joins or leaves changes nothing for the
+ * others, and a consumer is never without work while there are records. Kafka gives each partition only to some members of a
+ * large group.
  */
 export class ShareGroup {
   readonly id: string
@@ -56,7 +57,7 @@ export class ShareGroup {
   readonly #contacts = new Map<string, Contact>()
   #epoch = 0
   #bytes = 0
-  /** When the group has to be looked at again, or earlier. */
+  /** The time at which `tick` must be called at the latest. It may be earlier than necessary. */
   wakeMs: number = Infinity
 
   constructor(id: string, environment: EpochGroupEnvironment) {
@@ -64,7 +65,7 @@ export class ShareGroup {
     this.#environment = environment
   }
 
-  /** Error: `frame-malformed`. */
+  /** Continues a group from its saved state. Error: `frame-malformed`. */
   static restore(
     id: string,
     saved: Uint8Array,
@@ -87,7 +88,7 @@ export class ShareGroup {
     return this.#members.size === 0
   }
 
-  /** It has never had a member, and nobody has created it. */
+  /** Whether the group has never had a member, and was not created by an administrator. */
   get isUnused(): boolean {
     return this.#epoch === 0
   }
@@ -121,7 +122,7 @@ export class ShareGroup {
     }
     this.#put(member)
     this.#renew(member, assigned, nowMs)
-    // A client that retries has lost a response.
+    // A client with another epoch has lost a response, and gets its assignment again.
     const isRetry = request.memberEpoch !== member.epoch
     const result = this.#responseTo(
       member,
@@ -143,7 +144,7 @@ export class ShareGroup {
     if (this.#members.size < size) this.#save(() => undefined)
   }
 
-  /** The process was not running for this time, and has not read the heartbeats that came meanwhile. */
+  /** Extends all sessions after a pause of the process, which has not read the heartbeats that came meanwhile. */
   postpone(byMs: number): void {
     for (const contact of this.#contacts.values()) contact.sessionEndMs += byMs
     this.wakeMs += byMs
@@ -237,7 +238,7 @@ export class ShareGroup {
     this.#environment.saves.add(this.id, () => this.#encode(), done)
   }
 
-  /** docs/internals/formats/consumer-group.md */
+  /** Returns the saved state. Format: docs/internals/formats/consumer-group.md. */
   #encode(): Uint8Array {
     const writer = new ByteWriter()
     writer.u8(shareGroupVersion)
@@ -248,7 +249,7 @@ export class ShareGroup {
   }
 }
 
-/** Why the member cannot go on in its epoch. */
+/** Returns the refusal for an unknown member or a wrong epoch; otherwise undefined. */
 function epochRefusal(
   { memberId, memberEpoch }: ShareHeartbeatRequest,
   member: ShareMember | undefined,
@@ -284,7 +285,7 @@ function assignmentOf(names: readonly string[], topics: TopicTable): readonly To
   })
 }
 
-/** Changes with the assignment, and is as short for many partitions as for one. */
+/** Returns a text that differs whenever the assignment does, and is as short for many partitions as for one. */
 function textOf(names: readonly string[], topics: TopicTable): string {
   const found = names.flatMap((name) => topics.get(name) ?? [])
   return found.map(({ id, partitionCount }) => `${id}:${partitionCount}`).join()

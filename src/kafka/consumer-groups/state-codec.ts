@@ -5,13 +5,13 @@ import type { Member } from './member.ts'
 export interface SavedGroup {
   readonly generation: number
   readonly protocolType: string
-  /** Empty without members, like the leader. */
+  /** Like `leaderId`, it is empty if the group has no members. */
   readonly protocol: string
   readonly leaderId: string
   readonly members: readonly Member[]
 }
 
-/** First byte of a state. Groups of both protocols are saved in one place. */
+/** The first byte of the state. It also tells the protocols apart, whose groups are saved in one place. */
 const version = 1
 const hasInstanceId = 1
 

@@ -15,12 +15,15 @@ export function describeChange(before: readonly GroupProtocol[], after: readonly
   const old = topicsOf(before[0]?.metadata)
   const current = topicsOf(after[0]?.metadata)
   if (old === undefined || current === undefined) return 'changed its metadata'
-  // In cooperative rebalancing, a member does so after it has revoked partitions.
+  // In cooperative rebalancing, a member changes its metadata after it has revoked partitions.
   if (old.join() === current.join()) return 'changed its metadata, but not its topics'
   return `changed its topics from ${listOf(old)} to ${listOf(current)}`
 }
 
-/** Shape: i16 version | i32 count | topic names...; then fields that depend on the version. Undefined if it has another one. */
+/**
+ * Returns the sorted topics in the metadata of a consumer, or undefined if it does not have this shape: i16 version | i32 count |
+ * topic names | fields that depend on the version.
+ */
 function topicsOf(metadata: Uint8Array | undefined): readonly string[] | undefined {
   if (metadata === undefined) return undefined
   const reader = new KafkaReader(metadata)

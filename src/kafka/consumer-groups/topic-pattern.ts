@@ -10,11 +10,14 @@ import { loadRe2, type RE2JS } from './lazy.cjs'
 const lengthMax = 500
 /** RE2 allows this count in a repetition, and in the product of nested ones. */
 const repeatMax = 1000
-/** Characters and classes of a pattern whose repetitions are written out. */
+/** The most characters and classes that a pattern may have when its repetitions are written out. */
 const sizeMax = 10_000
-/** Distinct patterns in a group. Each costs a scan of all topics. */
+/** The most distinct patterns in a group. Each costs a scan of all topics. */
 const patternsMax = 100
-/** About 20 ms. Usual patterns need a few thousand steps, however many names there are. */
+/**
+ * The limit for the work of matching one pattern: about 20 ms. Usual patterns need a few thousand steps, however many names there
+ * are.
+ */
 const stepsMax = 300_000
 
 /** An escape, a class, a counted repetition, the start of a group, or a character. */
@@ -62,7 +65,7 @@ export class TopicMatches {
     }
   }
 
-  /** The same array until the topics change. */
+  /** Returns the names of the topics that match a pattern. It is the same array until the topics change. */
   of(pattern: string, topics: TopicTable): readonly string[] {
     const known = this.#known.get(pattern)
     if (known?.topics === topics) return known.names
@@ -83,7 +86,10 @@ export class TopicMatches {
   }
 }
 
-/** An earlier release may have saved a pattern that is too large. It matches nothing, and its member cannot join again. */
+/**
+ * Compiles a pattern that a member already has. An earlier release may have saved one that is too large: it matches nothing, and
+ * its member cannot join again.
+ */
 function compileAccepted(pattern: string): (name: string) => boolean {
   try {
     return compilePattern(pattern, Infinity)
@@ -106,7 +112,7 @@ function compile(text: string): RE2JS {
 /** A character, a class or a group, with its repetition. */
 interface Term {
   readonly text: string
-  /** With its repetitions written out. */
+  /** The size of the term with its repetitions written out. */
   readonly size: number
   /** The largest product of nested repetition counts. */
   readonly repeats: number

@@ -20,7 +20,7 @@ export interface ShareLimits {
   readonly lockMs: number
   /** A record is abandoned after this many deliveries. */
   readonly deliveriesMax: number
-  /** Records of one partition that were delivered and are not done. While there are so many, no new ones are delivered. */
+  /** The limit for the records of one partition that were delivered and are not done. At the limit, no new ones are delivered. */
   readonly openMax: number
   /** Time until a record that was not acknowledged is delivered again. */
   readonly retryDelayMs: number
@@ -35,9 +35,9 @@ export interface ShareLimits {
 export interface ShareCounts {
   delivered: number
   readonly acknowledged: Record<'gap' | 'accept' | 'release' | 'reject' | 'renew', number>
-  /** Their consumer did not acknowledge them in time. */
+  /** Deliveries whose lock expired before their consumer acknowledged them. */
   expired: number
-  /** Copied to the topic for dead letters. */
+  /** Records that were copied to the topic for dead letters. */
   deadLetters: number
 }
 

@@ -16,7 +16,7 @@ export class OffsetRanges<State> implements Iterable<OffsetRange<State>> {
   #ranges: OffsetRange<State>[] = []
   #end: number
 
-  /** Empty, and begins at `first`. */
+  /** Creates an empty stretch that begins at `first`. */
   constructor(first: number, isSame: (left: State, right: State) => boolean) {
     this.#end = first
     this.#isSame = isSame
@@ -63,7 +63,7 @@ export class OffsetRanges<State> implements Iterable<OffsetRange<State>> {
       else changed.push(range)
     }
     let to = from
-    // One more on each side, because it may have the new state.
+    // The loop includes one more range on each side, which must be joined if it has the new state.
     for (let isLast = false; !isLast && to < this.#ranges.length; to++) {
       const range = this.#ranges[to]
       assert(range !== undefined, 'the index is within the ranges')

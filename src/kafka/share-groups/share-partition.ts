@@ -27,7 +27,10 @@ export interface DeliveredRecords {
   readonly count: number
 }
 
-/** As in Kafka's messages. `lastOffset` is included. One type is for all records, otherwise each has its own. */
+/**
+ * An acknowledgement as in Kafka's messages. `lastOffset` is included. `acknowledgeTypes` has one type for all records, or one
+ * for each.
+ */
 export interface Acknowledgement {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -48,13 +51,13 @@ const typeNames = ['gap', 'accept', 'release', 'reject', 'renew'] as const
  * Before `startOffset`, everything is done. From there to `end`, each record has a state. All later ones were never delivered.
  */
 export class SharePartition {
-  /** Changes apply to later calls. */
+  /** The limits of the group. The owner may replace them, which affects later calls. */
   limits: ShareLimits
-  /** The partitions of a topic can have the same object. */
+  /** The counters. The owner may give all partitions of a topic the same object. */
   counts: ShareCounts = newShareCounts()
   #startOffset: number
   readonly #deliveries: OffsetRanges<Delivery>
-  /** Records before it were deleted from the partition, some of them perhaps while somebody worked on them. */
+  /** The records before this offset were deleted from the partition, some of them perhaps while a member held them. */
   #deletedEnd = 0
   /** When `tick` has to be called next, or earlier. Infinity: not until another call. */
   dueMs: number = Infinity
@@ -65,7 +68,10 @@ export class SharePartition {
     this.#deliveries = new OffsetRanges(startOffset, isSameDelivery)
   }
 
-  /** The holders of records are unknown after a restart. So it is delivered again, after the usual delay. */
+  /**
+   * Continues from a saved state. The holders of records are not saved, so held records are delivered again, after the usual
+   * delay.
+   */
   static restore(state: Uint8Array, limits: ShareLimits, nowMs: number): SharePartition {
     const { startOffset, deliveries } = decodeSharePartition(state)
     const partition = new SharePartition(startOffset, limits)
@@ -88,22 +94,22 @@ export class SharePartition {
     return this.#startOffset
   }
 
-  /** Every record that was ever delivered is done. */
+  /** Whether every record that was ever delivered is done. */
   get isDone(): boolean {
     return this.#deliveries.end === this.#startOffset
   }
 
-  /** Records after `startOffset` that are done. */
+  /** The number of records after `startOffset` that are done. */
   get doneCount(): number {
     return this.#countOf('done')
   }
 
-  /** Records that consumers work on. */
+  /** The number of records that members hold. */
   get heldCount(): number {
     return this.#countOf('held')
   }
 
-  /** Records before `end`, the end of the partition, that are not done. */
+  /** Returns how many records before `end`, the end of the partition, are not done. */
   lag(end: number): number {
     return Math.max(0, end - this.#startOffset - this.doneCount)
   }
@@ -115,7 +121,10 @@ export class SharePartition {
       .map(({ first, end, state }) => ({ firstOffset: first, endOffset: end, isDone: state.kind === 'done' }))
   }
 
-  /** First record that a member can get now; it may be one that does not exist yet. Undefined: too many are not done. */
+  /**
+   * Returns the offset of the first record that a member can get now, which may not exist yet. Undefined if `openMax` is reached
+   * and no record is available again.
+   */
   nextOffset(nowMs: number): number | undefined {
     for (const { first, state } of this.#deliveries)
       if (state.kind === 'available' && state.fromMs <= nowMs) return first
@@ -140,7 +149,7 @@ export class SharePartition {
     const delivered: DeliveredRecords[] = []
     let left = countMax
     let position = request.from
-    // Counted once, when the first new record is reached: a count for each batch would take square time.
+    // The room is counted once, when the first new record is reached: a count for each batch would take quadratic time.
     const room: { left?: number } = {}
     for (const { first, end, isHidden } of batches) {
       if (left <= 0) break
@@ -161,14 +170,17 @@ export class SharePartition {
         if (isJoined) delivered[delivered.length - 1] = { ...last, end: records.end }
         else delivered.push(records)
       }
-      // The rest of this batch comes before the next one.
+      // If the limits have cut this batch short, no later one is delivered: the rest of this one comes first.
       if (this.#deliveries.end < end) break
     }
     this.#advance()
     return delivered
   }
 
-  /** All or nothing. Returns an error code: `invalidRecordState` if the member does not hold all of the records. */
+  /**
+   * Applies all acknowledgements or none. Returns an error code: `invalidRecordState` if the member does not hold all of the
+   * records.
+   */
   acknowledge(member: string, batches: readonly Acknowledgement[], nowMs: number): number {
     this.tick(nowMs)
     let position = 0
@@ -193,7 +205,7 @@ export class SharePartition {
     return errorCodes.none
   }
 
-  /** The member has gone. Others can get its records. */
+  /** Releases the records of a member that has gone, so that others can get them. */
   release(member: string, nowMs: number): void {
     this.#changeAll(
       (state) => state.kind === 'held' && state.member === member,
@@ -201,7 +213,7 @@ export class SharePartition {
     )
   }
 
-  /** The member did not get these records, so they do not count as delivered. */
+  /** Undoes the delivery of records that did not reach the member, so that it does not count. */
   takeBack(member: string, records: readonly DeliveredRecords[]): void {
     for (const { first, end } of records)
       this.#update(first, end, (state) =>
@@ -222,7 +234,7 @@ export class SharePartition {
     for (const { state } of this.#deliveries) this.#plan(state, nowMs)
   }
 
-  /** The partition begins at `offset` now. */
+  /** Forgets the records before `offset`, which were deleted from the partition. */
   deletedBefore(offset: number): void {
     if (offset <= this.#startOffset) return
     this.#deletedEnd = offset
@@ -238,7 +250,7 @@ export class SharePartition {
     )
   }
 
-  /** The dead records from `first` up to `end` were copied. */
+  /** Marks the dead records from `first` up to `end` as done, after they were copied to the topic for dead letters. */
   buried(first: number, end: number): void {
     this.#update(first, end, (state) => (state.kind === 'dead' ? done : state))
     this.#advance()
@@ -246,7 +258,7 @@ export class SharePartition {
 
   // ---- steps --------------------------------------------------------------------------------------------------
 
-  /** Every change of a delivered record passes here. */
+  /** Changes the states of a range and checks invariants 1 and 2. Every change of a delivered record passes here. */
   #update(first: number, end: number, next: (state: Delivery) => Delivery): void {
     this.#deliveries.update(first, end, (state) => {
       const changed = next(state)
@@ -264,7 +276,7 @@ export class SharePartition {
     return this.limits.openMax - open
   }
 
-  /** There are no records for consumers from `first` up to `end`. */
+  /** Marks the offsets from `first` up to `end` as done, because they have no records for consumers. */
   #skip(first: number, end: number): void {
     if (first >= end) return
     this.#update(first, end, (state) => (state.kind === 'available' ? done : state))
@@ -335,7 +347,7 @@ export class SharePartition {
     }
   }
 
-  /** The record was delivered and not acknowledged. */
+  /** Returns the state of a record that was delivered and not accepted: available again, or abandoned after its last delivery. */
   #returned(state: Delivery, nowMs: number): Delivery {
     if (state.kind !== 'held') return state
     if (state.count >= this.limits.deliveriesMax) return this.#givenUp(state.count, 'undeliverable')
@@ -384,7 +396,7 @@ export class SharePartition {
   }
 }
 
-/** Neighbours with the same type. */
+/** Divides an acknowledgement into runs of records with the same type. */
 function runsOf({
   firstOffset,
   lastOffset,

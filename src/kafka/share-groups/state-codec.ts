@@ -8,7 +8,7 @@ const codes = { available: 0, done: 1, rejected: 2, undeliverable: 3 } as const
 
 interface SavedDeliveries {
   readonly startOffset: number
-  /** Without gaps. The first one begins at `startOffset`. */
+  /** The ranges in order and without gaps. The first one begins at `startOffset`. */
   readonly deliveries: readonly { readonly end: number; readonly delivery: Delivery }[]
 }
 
@@ -32,7 +32,7 @@ export function encodeSharePartition({
   }
   for (const { first, end, state } of deliveries) {
     const { code, count } = codeOf(state)
-    // The holder of a record is not saved, so neighbours can be the same here.
+    // The holder of a record is not saved, so neighbouring ranges can have the same saved state, and are joined.
     if (open.code !== code || open.count !== count) {
       close()
       open = { length: 0, code, count }
