@@ -5,10 +5,10 @@
  * Terms
  * - API: a kind of request, such as Fetch. Each one has a key and versions.
  * - exchange: one request of a connection with its response.
- * - coordinator: the node that manages all consumer groups and transactions.
+ * - coordinator: for a client, the node that leads the partition group with the slot of its consumer group or transactional id.
  *
  * Invariants
- * 1. Requests of a connection start in their order, and responds leave in the same order.
+ * 1. Requests of a connection start in their order, and responses leave in the same order.
  * 2. A client gets an error code that makes it retry only if nothing was done or a retry is harmless.
  * 3. A batch is stored only if all its records can be read. They stay as the producer compressed them, unless some consumers
  *    could not read that.

@@ -51,7 +51,7 @@ export interface KafkaServerOptions {
   readonly entropy: Entropy
   readonly logger: Logger
   readonly limits?: Partial<KafkaLimits>
-  /** Default: no limit. */
+  /** The memory and disk budget of the node. Default: no limit. */
   readonly budget?: NodeBudget | undefined
   readonly isCutOff?: Services['isCutOff']
   /** Default: those of Kafka. */
@@ -66,11 +66,11 @@ export interface KafkaServer {
   readonly counts: Readonly<KafkaCounts>
   /** The share groups in the partitions that this node leads. */
   measureShares(): Promise<MeasuredShares>
-  /** Undefined if another node coordinates the group. */
+  /** Returns the number of members of a share group, or undefined if another node coordinates it. */
   shareMemberCount(group: string): number | undefined
   /**
-   * Can be called for several addresses. `isLoginRequired`: clients there must authenticate, even while there is no access
-   * control. `network` replaces that of the options. Errors: `address-in-use`, `address-invalid`.
+   * Accepts clients at an address; it can be called for several. With `isLoginRequired`, clients there must authenticate, even
+   * while there is no access control. `network` replaces that of the options. Errors: `address-in-use`, `address-invalid`.
    */
   listen(address: Address, isLoginRequired?: boolean, network?: Network): Promise<Listener>
   /** Responds to the requests that have arrived, and closes all connections. */
@@ -137,8 +137,8 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
 }
 
 /**
- * Such a request starts in a bulk turn, of which the node runs one at a time, however many connections send them. A Produce
- * request is large only because of its batches.
+ * A request of this size starts in a bulk turn, of which the node runs one at a time, however many connections send them. Produce
+ * is exempt, because it is large only by its batches.
  */
 const largeRequestBytesMin = 64 * 1024
 
@@ -153,7 +153,10 @@ class RequestServer {
     this.#counts = counts
   }
 
-  /** Error: `frame-malformed` for a request that has no response. The client must then lose its connection, as in Kafka. */
+  /**
+   * Returns the response to a request. Error: `frame-malformed` if it cannot be answered; the client must then lose its
+   * connection, as in Kafka.
+   */
   async serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes> {
     const { access, time } = this.#services
     const { session, remote } = exchange
@@ -183,7 +186,7 @@ class RequestServer {
     }
   }
 
-  /** Yields between the slices of a long response. */
+  /** Counts the errors in a response and encodes it. It yields between the slices of a long one. */
   *#write(header: RequestHeader, { response, write }: Served): Generator<void, ResponseBytes, void> {
     const structs = [response]
     for (let count = 1, struct = structs.pop(); struct !== undefined; struct = structs.pop()) {

@@ -19,11 +19,11 @@ export interface KafkaAccess {
   readonly authenticator: Authenticator
   /** The iteration count for new passwords. */
   readonly scramIterations: number
-  /** Has the rules. */
+  /** The catalog, in which the access rules (ACLs) are stored. */
   readonly catalog: CatalogReads
-  /** The rules now, ready to be used. */
+  /** Returns the current rules, ready to be used. */
   rules(): AclRules
-  /** Default: this node is the only one. */
+  /** The lease under which this node may trust its copy of users and rules. Default: none, as for the only node of a cluster. */
   readonly lease?: AccessLease | undefined
   /**
    * Changes users or rules, and resolves when that holds at every node. `plan` is called again if another writer has changed them
@@ -38,7 +38,7 @@ export interface KafkaAccess {
 
 /** The part of `AccessControl` that is used here. */
 export interface KafkaUsers {
-  /** Clients need permissions. */
+  /** Whether access control is on, so that clients need permissions. */
   readonly isEnabled: boolean
   /** Grows with each change of users and rules. */
   readonly version: number
@@ -46,7 +46,7 @@ export interface KafkaUsers {
   readonly tokenKey: Uint8Array | undefined
   user(name: string): UserEntry | undefined
   userNames(): readonly string[]
-  /** The user may do everything. */
+  /** Whether the user may do everything. */
   isRoot(name: string): boolean
 }
 
@@ -74,8 +74,8 @@ export function currentPermissions(caller: Caller): Permissions {
 }
 
 /**
- * The current permissions of a client whose request has waited. It loses its connection if its login has ended meanwhile, and
- * then logs in again. An error about permissions would stop it.
+ * Returns the current permissions of a client whose request has waited. If its login has ended meanwhile, its connection is
+ * closed, so that it logs in again. An error about permissions would make it give up instead.
  */
 export function permissionsAfterWait(call: ConnectedCaller): Permissions {
   const problem = call.session.problem(call.access)
@@ -89,7 +89,7 @@ export function isUnauthenticated(caller: Caller): boolean {
   if (session.login !== undefined || session.certificateName !== undefined) return false
   if (session.isLoginRequired) return true
   if (access?.users.isEnabled !== true) return false
-  // The search goes through all rules, and this runs for each request.
+  // The result is cached for each version of the rules, because the search goes through all rules and this runs for each request.
   const { version } = access.users
   if (session.writing?.version !== version)
     session.writing = { version, isAllowed: currentPermissions(caller).allowsAny('write', 'topic') }
@@ -98,7 +98,7 @@ export function isUnauthenticated(caller: Caller): boolean {
 
 /** The principal and the host that the ACLs see. */
 export function clientOf({ access, session: { login, certificateName }, remote }: Caller): AclClient {
-  // A certificate can be older than the decision to delete its user.
+  // A certificate counts only while its user exists, because it stays valid after that user is deleted.
   const isKnown = certificateName !== undefined && access?.users.user(certificateName) !== undefined
   return { user: login?.user ?? (isKnown ? certificateName : undefined), host: login?.host ?? ipOf(remote) }
 }

@@ -35,9 +35,9 @@ interface DelegatedStep {
 
 interface GroupChange {
   readonly group: string
-  /** As it is stored. */
+  /** The configuration as it is stored, with the notes about owners. */
   readonly before: Configuration
-  /** Without notes. */
+  /** The new configuration, without notes. */
   readonly after: Configuration
   /** The settings that the request names, also if their values stay the same. */
   readonly written: readonly string[]
@@ -72,7 +72,7 @@ function isTaken(
   return settings.some((name) => written.includes(name) || after[name] !== before[name])
 }
 
-/** A client needs the permissions for what it changes, whoever the owner is. */
+/** Returns why the client may not make this change. It needs the permissions for what it changes itself, whoever the owner is. */
 function changeRefusal(call: ConnectedCaller, change: GroupChange): Failure | undefined {
   const { group, before, after } = change
   const client = { permissions: permissionsAfterWait(call) }

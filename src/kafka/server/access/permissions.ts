@@ -16,7 +16,10 @@ const refusals = {
   'transactional-id': 'transactionalIdAuthorizationFailed',
 } as const satisfies Record<ResourceType, string>
 
-/** The error for a client that may not do this. It is the same whether the resource exists or not. */
+/**
+ * Returns the error for a client that may not do this, or undefined if it may. The error does not reveal whether the resource
+ * exists.
+ */
 export function forbidden(
   { permissions }: { readonly permissions: Permissions },
   operation: AclOperation,
@@ -43,7 +46,7 @@ const operationsOn: Readonly<Record<'topic' | 'group' | 'cluster', readonly AclO
   ],
 }
 
-/** The client did not ask for its operations. */
+/** The value for the authorized operations in a response if the client did not ask for them. */
 export const operationsUnknown: number = -2_147_483_648
 
 /** The operations that the client may do, one bit each. `isWanted` says whether it has asked. */

@@ -26,7 +26,7 @@ export interface SaslExchange {
 
 export interface SaslStep {
   readonly response: Uint8Array
-  /** Undefined: the client has to send another message. */
+  /** Set when the login has succeeded. Undefined: the client has to send another message. */
   readonly proved?: Proved
 }
 
@@ -98,9 +98,9 @@ export function tokenExchange(userOf: (token: string) => string | undefined | Pr
 export interface ScramOptions {
   readonly mechanism: ScramMechanism
   readonly authenticator: Pick<Authenticator, 'verifyScram'>
-  /** Printable, without commas, and never the same again. */
+  /** The server's nonce: printable, without commas, and never the same again. */
   readonly nonce: string
-  /** For a user who does not exist, too. Then no proof fits. */
+  /** Returns the verifier of a user. For a user who does not exist, it must return one that no proof fits. */
   verifierOf(user: string): { readonly verifier: ScramVerifier; readonly credentials: Credentials }
 }
 
@@ -155,7 +155,7 @@ function readProof(
   const [, withoutProof, binding, sentNonce, proof = ''] =
     /^(c=([^,]*),r=([^,]*)(?:,.*)?),p=([^,]*)$/s.exec(message) ?? []
   const bytes = bytesFromBase64(proof)
-  // librdkafka 2.0 sends its own nonce twice. As in Kafka, the end of the string counts: the server has chosen it.
+  // librdkafka 2.0 sends its own nonce twice. As in Kafka, only the end of the string is checked, which the server has chosen.
   const hasNonce = sentNonce?.endsWith(nonce) === true
   if (binding !== base64(utf8Encode(header)) || !hasNonce || bytes === undefined) return undefined
   return { authMessage: utf8Encode(`${bare},${response},${withoutProof}`), proof: bytes }

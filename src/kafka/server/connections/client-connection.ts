@@ -18,29 +18,35 @@ export interface Exchange {
   /** Address of the client, for logs and lists of members. */
   readonly remote: string
   readonly session: ClientSession
-  /** For a change that waits after its request has started. */
+  /** Decides whether a change may still start after its request has waited, for example because the client may have left. */
   readonly guard: WriteGuard
   /**
    * Says that this request only waits from now on, so the next one of its connection may start. Without this call, the next one
    * starts after the response.
    */
   passOn(): void
-  /** `listener` is called when the response is wanted at once: the connection has closed, or the server stops. */
+  /**
+   * Calls `listener` when the response is wanted at once: the connection has closed, or the server stops. Returns the function
+   * that unregisters it.
+   */
   onHurry(listener: () => void): () => void
-  /** The same for a response that can leave at any time. It is also wanted when a later request awaits its turn. */
+  /**
+   * Like `onHurry`, for a response that can leave at any time, such as that of a long poll. `listener` is also called when a
+   * later request awaits its turn.
+   */
   onWanted(listener: () => void): () => void
   /**
-   * Resolves when all earlier requests of the connection have their responses. A response that is made before that may be old
-   * when it leaves, because theirs leave first.
+   * Resolves when all earlier requests of the connection have their responses. A response that is made before that may be stale
+   * when it is sent, because it has to wait for theirs.
    */
   awaitTurn(): Promise<void>
   /** Whether all earlier requests of the connection have their responses, so that this one's can leave at once. */
   hasTurn(): boolean
-  /** When it had arrived, or could have. */
+  /** When the request arrived. For one that was sent while reading was paused, it is when that pause began. */
   readonly receivedMs: number
   /** For this time, no further request of this connection is read or started. Returns the function that ends it earlier. */
   pause(ms: number): () => void
-  /** Nothing else refers to the memory of these bytes, so it is freed when the response is sent. */
+  /** Has the memory of these bytes freed when the response is sent. Nothing else may refer to it. */
   freeAfterResponse(bytes: Uint8Array): void
   /** Closes the connection, and drops its later requests. */
   endConnection(cause: string): void
@@ -56,16 +62,16 @@ export interface ClientConnectionOptions {
   readonly time: Time
   readonly limits: KafkaLimits
   readonly counts: KafkaCounts
-  /** Request bytes of all connections. */
+  /** The memory for the requests of all connections. */
   readonly requestMemory: RequestMemory
   readonly requestBuffers: RequestBuffers
   /** Whether the client has yet to log in before it may write. */
   isUnauthenticated(): boolean
-  /** Must keep nothing of `request` after its response. A `frame-malformed` closes the connection. */
+  /** Serves one request. It must keep no view of `request` after the response. A `frame-malformed` closes the connection. */
   serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes>
-  /** The server closes the connection because of a mistake of the client or a limit. */
+  /** Called when the server closes the connection because of a mistake of the client or a limit. */
   onMistake(remote: string, cause: string): void
-  /** `responseBytes` has grown by at most this since the last call. */
+  /** Called after responses were sent or queued. `responseBytes` has grown by at most `bytes` since the last call. */
   onResponsesHeld(bytes: number): void
   onClosed(): void
 }
@@ -73,7 +79,7 @@ export interface ClientConnectionOptions {
 interface Request extends Exchange {
   readonly bytes: Uint8Array
   readonly claim: Claim
-  /** Undefined until it is known. `sent` keeps the place of a request without a response. */
+  /** The parts of the response. Undefined until it is known, and empty for a request without a response. */
   response: readonly Uint8Array[] | undefined
   /** The arguments of `freeAfterResponse`. */
   readonly unused: Uint8Array[]
@@ -83,7 +89,7 @@ interface Request extends Exchange {
 interface Claim {
   readonly space: Space
   readonly bytes: number
-  /** Undefined while it waits. */
+  /** When the memory was granted. Undefined while the request waits for it. */
   grantedMs: number | undefined
 }
 
@@ -94,7 +100,7 @@ const holdMsMax = 10_000
 const lateMs = 1_000
 
 /**
- * One connection of a client. Requests start in their order, and responds leave in the same order. A request starts when the one
+ * One connection of a client. Requests start in their order, and responses leave in the same order. A request starts when the one
  * before it has its response or only waits (`passOn`). So producers have several batches under way, whose appends keep their
  * order, and a heartbeat does not wait for a long poll.
  *
@@ -103,7 +109,7 @@ const lateMs = 1_000
  * - While too many response bytes are unsent, no request is started, so a slow reader delays only itself.
  * - The requests that were read outlive the socket, unless the server has closed it for a mistake or a limit.
  * - A request starts only if the `WriteGuard` of the connection allows it. A producer with acks=0 waits for nothing, so it never
- *   gives up, and its batches need no such permission.
+ *   gives up on a request, and its batches start without this check.
  */
 export class ClientConnection {
   readonly remote: string
@@ -115,7 +121,7 @@ export class ClientConnection {
   readonly #requests: RingQueue<Request>
   /** The requests that have not started. */
   readonly #waiting: RingQueue<Request>
-  /** The last one that started, until it has its response or only waits. */
+  /** The request that started last, until it has its response or calls `passOn`. */
   #current: Request | undefined
   /** Set while the current request awaits its turn. */
   #onTurn: (() => void) | undefined
@@ -136,7 +142,7 @@ export class ClientConnection {
   /** Since when the client reads its responses too slowly. */
   #blockedMs: number | undefined
   #isStopping = false
-  /** No further request starts. */
+  /** The connection has ended, and no further request starts. */
   #isClosed = false
   #hasSocket = true
   /** The client has closed its side, which is known some turns before the connection has closed. */
@@ -185,17 +191,18 @@ export class ClientConnection {
     return this.#heldBytes + this.#options.connection.bufferedBytes
   }
 
-  /** How long the oldest unread response has been in the way. */
+  /** How long the client has been behind with reading its responses, or a finished response has waited for an earlier one. */
   get slowMs(): number {
     const sinceMs = this.#blockedMs ?? (this.#heldBytes > 0 ? this.#requests.peek()?.receivedMs : undefined)
     return sinceMs === undefined ? 0 : this.#options.time.monotonicMs() - sinceMs
   }
 
-  /** Request memory for which others wait, and which only this client keeps from them. 0 if there is none. */
+  /** The request memory that this client holds for too long while others wait for it; 0 if there is none. */
   get hoardedBytes(): number {
     const nowMs = this.#options.time.monotonicMs()
     const [claim, oldest] = [this.#claim, this.#requests.peek()]
-    // A client that waits for its quota sends nothing, and a batch waits for the server.
+    // A client that waits for its quota is not to blame. Nor is one whose oldest request is a Produce, which waits for the
+    // server.
     if (this.#pause !== undefined) return 0
     const isStuck =
       nowMs - (this.#blockedMs ?? nowMs) >= holdMsMax ||
@@ -203,7 +210,7 @@ export class ClientConnection {
     const stuckBytes = isStuck && oldest?.claim.space.isWanted === true ? this.#requestBytes : 0
     if (claim?.grantedMs === undefined || !claim.space.isWanted) return stuckBytes
     const heldMs = nowMs - claim.grantedMs
-    // The first second is for the sender to get going.
+    // A request must arrive fast enough to be complete within `holdMsMax`. The sender gets one more second to get going.
     const isSlow = this.#reader.receivedBytes < (claim.bytes * (heldMs - 1_000)) / holdMsMax
     return stuckBytes + (isStuck || (isSlow && !this.#isReadingPaused) ? claim.bytes : 0)
   }
@@ -231,7 +238,7 @@ export class ClientConnection {
     this.#endIfDone()
   }
 
-  /** The client gets no further response. */
+  /** Closes only the socket. The client gets no further response, but the requests that were read are still served. */
   #disconnect(): void {
     this.#hasLeft = true
     this.#hasSocket = false
@@ -288,7 +295,7 @@ export class ClientConnection {
     this.#finish()
   }
 
-  /** Nobody gains by a request that waits. */
+  /** Whether no request should wait any longer, because the server stops or the client is gone. */
   get #isInHurry(): boolean {
     return this.#isStopping || this.#isClosed || !this.#hasSocket
   }
@@ -353,12 +360,12 @@ export class ClientConnection {
     this.#options.connection.resumeReading()
   }
 
-  /** Undefined: earlier requests must finish first. Error: `frame-too-large`. */
+  /** Claims the memory for the next request. Undefined if earlier requests must finish first. Error: `frame-too-large`. */
   #claimMemory(bytes: number): Claim | undefined {
     const { requestMemory, limits, time, isUnauthenticated } = this.#options
     const isUnknown = isUnauthenticated()
     if (isUnknown && bytes > limits.unauthenticatedRequestBytesMax) {
-      // One of them may be its login.
+      // The earlier requests must finish first, because one of them may be the client's login.
       if (this.#requests.size > 0) return undefined
       const limit = `the limit of ${limits.unauthenticatedRequestBytesMax} bytes before a login`
       throw new QuorateError('frame-too-large', `a request of ${bytes} bytes is larger than ${limit}`)
@@ -405,7 +412,7 @@ export class ClientConnection {
     if (this.#pause === undefined) return
     this.#pause.timer.cancel()
     this.#pause = undefined
-    // The client was not silent.
+    // The pause does not count as silence of the client.
     this.#lastTrafficMs = this.#options.time.monotonicMs()
     if (this.#claim?.grantedMs !== undefined) this.#claim.grantedMs = this.#lastTrafficMs
     this.#paused.untilMs = this.#lastTrafficMs
@@ -475,15 +482,18 @@ export class ClientConnection {
     return () => listeners.delete(listener)
   }
 
-  /** The client neither has to wait nor is behind with its responses. */
+  /** Whether a request may start: the connection is not paused, and the client is not behind with reading its responses. */
   #mayStart(): boolean {
     const isBehind = this.#blockedMs !== undefined || this.#heldBytes > this.#options.limits.responseBytesMax
     return this.#pause === undefined && !isBehind
   }
 
-  /** `hasWaited`: the share has chosen this connection, so its next request is not held back. */
+  /**
+   * Starts the waiting requests. With `hasWaited`, the scheduler has just chosen this connection, so its next request is not held
+   * back.
+   */
   #start(hasWaited = false): void {
-    // A request may pass on while it is started here.
+    // A handler may call `passOn` while it is started here, which calls this method again.
     if (this.#isStarting) return
     this.#isStarting = true
     const { time } = this.#options
@@ -501,7 +511,10 @@ export class ClientConnection {
     this.#isStarting = false
   }
 
-  /** Whether the client still wants its next request. If that is not known yet, the requests start later. */
+  /**
+   * Returns whether the client still wants its next request; if not, the request is dropped. While that is not known, it returns
+   * false, and the request is tried again later.
+   */
   #isWanted(request: Request, nowMs: number): boolean {
     if (!this.#guard.isDelayed(nowMs) || hasNoResponse(request.bytes)) return true
     const verdict = this.#guard.check(nowMs)
@@ -534,7 +547,10 @@ export class ClientConnection {
     )
   }
 
-  /** Requests that need no waiting follow each other as promise jobs, so a pipeline would never let the event loop turn. */
+  /**
+   * Whether the connection has used up its turn. Requests that need no waiting follow each other as promise jobs, so a pipeline
+   * would otherwise never let the event loop turn.
+   */
   #mustYield(nowMs: number): boolean {
     return this.#share.isHoldingBack || nowMs - this.#sliceStartMs >= this.#share.sliceMs
   }
@@ -569,7 +585,8 @@ export class ClientConnection {
     if (this.#current === request) this.#current = undefined
     if (this.#isSendDue) return
     this.#isSendDue = true
-    // One durable write completes several requests. The others follow before this runs, and all leave in one packet.
+    // One durable write completes several requests. Sending is deferred so that the others respond first, and all leave in one
+    // packet.
     void Promise.resolve().then(() => this.#sendDue())
   }
 
@@ -579,7 +596,7 @@ export class ClientConnection {
     this.#send()
     // The responses may have ended the connection.
     if (this.#isClosed) return
-    // Also after an earlier request: the responses that waited for this one no longer hold back new requests.
+    // This is needed even if the current request has not ended: the responses that were sent no longer hold back new requests.
     this.#goOn()
   }
 

@@ -33,7 +33,7 @@ export interface ConnectionServerOptions {
 /** A client or a scanner can repeat its mistake without end, so the log gets at most this many lines in this time. */
 const mistakeLinesMax = 10
 const mistakeIntervalMs = 10_000
-/** Refused connections that stay open for a moment, so that their clients do not connect again at once. */
+/** At most this many refused connections stay open for a moment, so that their clients do not connect again at once. */
 const refusedMax = 1_000
 /** While memory is short, the server looks this often for clients that hoard it. */
 const reviewMs = 1_000
@@ -73,7 +73,7 @@ export class ConnectionServer {
     )
   }
 
-  /** `isLoginRequired`: as in `ClientSession`. Errors: `address-in-use`, `address-invalid`. */
+  /** Accepts clients at an address. `isLoginRequired` is as in `ClientSession`. Errors: `address-in-use`, `address-invalid`. */
   listen(
     address: Address,
     isLoginRequired = false,
@@ -100,7 +100,7 @@ export class ConnectionServer {
     return this.#listener.stop()
   }
 
-  /** False: the connection is closed, at once or after its throttle time. */
+  /** Returns whether the connection is served. If not, it is closed, at once or after its throttle time. */
   #admit(connection: Connection): boolean {
     const { time, admit } = this.#options
     const refusedMs = this.#isStopping ? 0 : admit(connection.remote)
@@ -183,7 +183,9 @@ export class ConnectionServer {
     })
   }
 
-  /** Closes only the largest hoarders, because that may be enough. */
+  /**
+   * Closes the connections that hoard at least half as much as the worst one. That may free enough, so the others stay for now.
+   */
   #closeHoarders(): void {
     const hoards = Array.from(this.#listener.clients(), (connection) => ({
       connection,

@@ -7,10 +7,16 @@ const readsMax = 32
 /** A read of recent batches copies them without a wait. After so many bytes, other work gets a turn. */
 const turnBytesMax = 8 * 1024 * 1024
 
-/** The records that all Fetch requests have read and not yet put into a response. From then on, their connections count them. */
+/**
+ * The memory of the records that all Fetch requests have read and not yet put into a response. After that, their connections
+ * count it.
+ */
 export class FetchMemory {
   usedBytes = 0
-  /** A read returns at least one batch, whatever it has reserved. So only the number of reads bounds what they hold. */
+  /**
+   * Limits concurrent reads. A read returns at least one batch, whatever it has reserved, so only their number bounds what they
+   * hold.
+   */
   readonly #reads = new Semaphore(readsMax)
   #turnBytes = 0
   readonly #budget: NodeBudget
@@ -35,7 +41,7 @@ export class FetchMemory {
     })
   }
 
-  /** Negative above the limit. */
+  /** The bytes that are left. It is negative above the limit. */
   get freeBytes(): number {
     return this.#budget.bufferBytesMax(usualBytesMax) - this.usedBytes
   }

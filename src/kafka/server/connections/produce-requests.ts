@@ -2,7 +2,7 @@
 import { isQuorateError } from '../../../base/util/index.ts'
 import { apiKeys, KafkaReader, readRequestHeader } from '../../codec/index.ts'
 
-/** Only these requests are large, and their batches are copied into the log before the response. */
+/** Whether it is a Produce request. Only these are large, and their batches are copied into the log before the response. */
 export function isProduce(request: Uint8Array): boolean {
   return request[0] === 0 && request[1] === apiKeys.produce
 }
@@ -12,7 +12,7 @@ export function hasNoResponse(request: Uint8Array): boolean {
   if (!isProduce(request)) return false
   const reader = new KafkaReader(request)
   try {
-    // The body has the encoding with which the header ends.
+    // Reading the header leaves the reader in the encoding of the body, flexible or not.
     readRequestHeader(reader)
     reader.nullableString('transactionalId')
     return reader.int16('acks') === 0

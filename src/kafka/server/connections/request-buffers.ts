@@ -1,4 +1,4 @@
-/** Smaller requests cost the garbage collector little. */
+/** Only requests of at least this size use pooled buffers. Smaller ones cost the garbage collector little. */
 const pooledBytesMin = 4 * 1024
 /** Buffers have a multiple of this size, so that one fits the next request of the same producer. */
 const [smallStepBytes, largeStepBytes] = [4 * 1024, 64 * 1024]
@@ -18,7 +18,7 @@ export class RequestBuffers {
   #freeBytes = 0
   readonly #lent = new WeakSet<ArrayBufferLike>()
 
-  /** The content is undefined. */
+  /** Returns memory for a request, with arbitrary content. */
   take(size: number): Uint8Array {
     if (size < pooledBytesMin) return new Uint8Array(size)
     const stepBytes = size <= largeStepBytes ? smallStepBytes : largeStepBytes
@@ -30,7 +30,7 @@ export class RequestBuffers {
     return buffer.subarray(0, size)
   }
 
-  /** Nothing refers to the request any more. Other memory than that of `take` is ignored. */
+  /** Takes back the buffer of a request to which nothing refers any more. Memory that is not from `take` is ignored. */
   give(request: Uint8Array): void {
     if (!this.#lent.delete(request.buffer)) return
     request.fill(0xff, 0, erasedBytes)

@@ -1,6 +1,6 @@
-/** Heartbeats, commits and long polls are smaller. */
+/** The limit of a small request, such as a heartbeat, a commit or a long poll. */
 const smallBytesMax = 16 * 1024
-/** The requests of producers with usual settings are smaller. */
+/** The limit of a usual request, such as that of a producer with default settings. */
 const usualBytesMax = 4 * 1024 * 1024
 /** One connection reads no further request while it holds this part of a space. */
 const connectionShare = 1 / 8
@@ -32,13 +32,13 @@ export class RequestMemory {
     this.#unauthenticated = spaceOf(1 / 32)
   }
 
-  /** A request waits for memory. */
+  /** Whether any request waits for memory. */
   get isWanted(): boolean {
     const spaces = [this.#small, this.#usual, this.#large, this.#smallUnauthenticated, this.#unauthenticated]
     return spaces.some(({ isWanted }) => isWanted)
   }
 
-  /** `isUnauthenticated`: the client has yet to log in. */
+  /** Returns the space for a request of this size. `isUnauthenticated` says that the client has yet to log in. */
   spaceFor(bytes: number, isUnauthenticated: boolean): Space {
     if (bytes <= smallBytesMax) return isUnauthenticated ? this.#smallUnauthenticated : this.#small
     if (isUnauthenticated) return this.#unauthenticated
@@ -46,7 +46,7 @@ export class RequestMemory {
   }
 }
 
-/** Waiting requests get their memory in the order in which they asked. */
+/** The memory for one kind of request. Waiting requests get it in the order in which they asked. */
 export class Space {
   readonly #bytesMax: () => number
   readonly #onWait: () => void
@@ -58,7 +58,7 @@ export class Space {
     this.#onWait = onWait
   }
 
-  /** A request waits for memory. */
+  /** Whether a request waits for memory of this space. */
   get isWanted(): boolean {
     return this.#waiting.size > 0
   }
@@ -68,7 +68,10 @@ export class Space {
     return bytes > usualBytesMax && bytes >= this.#bytesMax() * connectionShare
   }
 
-  /** True: the bytes are taken. False: `granted` is called when they are. `owner` can wait for one request at a time. */
+  /**
+   * Takes the bytes and returns true, or returns false and calls `granted` once they are taken. `owner` can wait for one request
+   * at a time.
+   */
   take(owner: object, bytes: number, granted: () => void): boolean {
     if (this.#waiting.size === 0 && this.#fits(bytes)) {
       this.#usedBytes += bytes
@@ -99,7 +102,7 @@ export class Space {
     }
   }
 
-  /** A single request may be larger than the whole space. */
+  /** Whether the bytes can be taken now. An empty space takes any request, because one may be larger than the whole space. */
   #fits(bytes: number): boolean {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#bytesMax()
   }

@@ -40,12 +40,12 @@ export class RequestReader {
     return `after ${this.receivedBytes} of the ${this.#size} bytes of a request`
   }
 
-  /** False if the next request lacks bytes. */
+  /** Whether enough bytes have arrived for the next request, or for its size if that is not known yet. */
   get mayHaveRequest(): boolean {
     return (this.#open?.filled ?? 0) + this.#rest.length >= (this.#size ?? 4)
   }
 
-  /** The bytes of the request that has begun. */
+  /** How many bytes of the unfinished request have arrived. */
   get receivedBytes(): number {
     return this.#open === undefined ? this.#rest.length : this.#open.filled
   }

@@ -2,7 +2,7 @@ import { concatBytes } from '../../../base/util/index.ts'
 
 /** Small parts of a response are joined up to this size, so that they leave in one packet. */
 const joinedBytesMax = 64 * 1024
-/** Smaller buffers cost the garbage collector little. */
+/** Only buffers of at least this size are freed explicitly. Smaller ones cost the garbage collector little. */
 export const freedBytesMin: number = 8 * 1024
 
 export function sizeOf(parts: readonly Uint8Array[]): number {

@@ -35,13 +35,13 @@ const saveTimeoutMs = 10_000
 /** Kafka's defaults for `offsets.retention.minutes` and `offsets.retention.check.interval.ms`. */
 const offsetRetentionMs = 7 * 24 * 60 * 60 * 1_000
 const expiryIntervalMs = 10 * 60 * 1_000
-/** Groups that one search deletes. Each takes a command, and the others wait for the next search. */
+/** One search deletes at most this many groups. Each takes a command, and the others wait for the next search. */
 const deletionsMax = 1_000
 
 /** The consumer groups of all coordinators that this node leads. */
 export class GroupHost {
   readonly #broker: Broker
-  /** By partition group. */
+  /** The coordinators, by the number of their partition group. */
   readonly #hosted = new Map<number, HostedCoordinator>()
   #isStopped = false
   /** The fetches that end early when a group waits for their client. */
@@ -101,13 +101,13 @@ export class GroupHost {
 }
 
 interface HostedOptions extends GroupHostOptions {
-  /** Of its partition group. */
+  /** The number of the coordinator's partition group. */
   readonly number: number
   readonly fetches: WaitingFetches
   bytesMax(): number
 }
 
-/** Runs the rules of `consumer-groups` while this node leads a coordinator: gives them time, memory that lasts, and ids. */
+/** Runs the rules of `consumer-groups` while this node leads a coordinator: gives them timers, durable storage and ids. */
 class HostedCoordinator {
   readonly #options: HostedOptions
   readonly #coordinators: GroupCoordinators
@@ -172,7 +172,8 @@ class HostedCoordinator {
     const used = new Set<string>()
     for (const { groupId, groupState } of this.#coordinators.list())
       if (groupState !== 'Empty') used.add(groupId)
-    // A webhook can pause for any time, and would otherwise begin again at the start of its topic.
+    // The offsets of a webhook never expire: it can pause for any time, and would otherwise begin again at the start of its
+    // topic.
     const isWebhook = (name: string): boolean => 'webhook.url' in broker.groupConfiguration(name)
     const isKept = (group: string): boolean =>
       used.has(group) || isWebhook(group) || isWebhook(webhookOfReplay(group))
@@ -254,7 +255,10 @@ export function coordinatorFailure(error: unknown): Failure {
   return isLasting ? failure : { ...failure, errorCode: errorCodes.coordinatorNotAvailable }
 }
 
-/** For one of the groups or transactions in a request: the others may have another coordinator. */
+/**
+ * Runs `run` for one of the groups or transactions in a request, and turns an error into its result: the others may have another
+ * coordinator.
+ */
 export async function orRefused<Result>(
   run: () => Result | Promise<Result>,
   refuse: (failure: Failure) => Result,

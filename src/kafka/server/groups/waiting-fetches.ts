@@ -6,7 +6,7 @@ interface GroupClient {
   readonly clientHost: string
 }
 
-/** A client that is awaited gets the responses to its fetches after this time. */
+/** While a group waits for a client, the client's fetches are ended at this interval. */
 const intervalMs = 200
 
 /**
@@ -29,7 +29,7 @@ export class WaitingFetches {
     return () => this.#fetches.delete(end)
   }
 
-  /** To be called when a rebalance may have begun. */
+  /** Ends the fetches of awaited clients for as long as one of these groups waits. Call it when a rebalance may have begun. */
   watch(groups: GroupCoordinators['classic']): void {
     if (!groups.isAwaiting || this.#watched.has(groups)) return
     this.#watched.add(groups)

@@ -25,7 +25,7 @@ import { type Failure, failureOf, mapInTurns, none, refusal } from '../requests/
 import type { Call, Handler } from './call.ts'
 
 const noUsers = refusal('securityDisabled', 'this server has no users')
-/** DeleteAcls compares each filter with each rule in one step, and can respond with each pair. */
+/** The limit for filters times rules: DeleteAcls compares all pairs in one step, and its response can list each. */
 const comparisonsMax = 1_000_000
 
 // ---- DescribeAcls -------------------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ export interface Services {
   readonly broker: Broker
   readonly time: Time
   readonly entropy: Entropy
-  /** Undefined: there are no users, and every client may do everything. */
+  /** The users and rules. Undefined if there are no users, so that every client may do everything. */
   readonly access: KafkaAccess | undefined
   readonly limits: KafkaLimits
   readonly budget: NodeBudget
@@ -23,7 +23,7 @@ export interface Services {
   readonly quotas: ClientQuotas
   readonly shares: ShareHost
   readonly backlogs: BacklogGate
-  /** This node leads no partition, and cannot learn the leaders from the other nodes, which run. Default: false. */
+  /** Whether this node leads no partition and cannot learn the leaders, while the other nodes run. Default: false. */
   readonly isCutOff?: (() => boolean) | undefined
   /** Logs an error that no handler expects. */
   reportBug(error: unknown): void
@@ -39,8 +39,8 @@ export interface Call extends Services, Exchange {
 /** Serves one kind of request. */
 export interface Handler<Request, Response> {
   /**
-   * Undefined: the request has no response. `fail` makes the response for a QuorateError; after an unknown outcome the client
-   * retries such a request, so it must be harmless to do it twice.
+   * Returns the response, or undefined if the request has none. After a QuorateError, `fail` makes the response. If the outcome
+   * is unknown, the client then retries the request, so it must be harmless to do it twice.
    */
   handle(call: Call, request: Request): Promise<Response | undefined>
   /** The response if the whole request failed. Undefined: it has none. */

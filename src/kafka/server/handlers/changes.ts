@@ -1,7 +1,7 @@
 import { type Failure, mapInTurns, refusal } from '../requests/index.ts'
 import type { Call } from './call.ts'
 
-/** Changes of one request that run at a time. Each reads the catalog, and begins again if another one came first. */
+/** How many changes of one request run at a time. Each reads the catalog, and begins again if another one came first. */
 const parallelChangesMax = 8
 /** After this time, a request begins no further change. */
 const changesMsMax = 60_000

@@ -7,7 +7,7 @@ type Replicas = Pick<MetadataResponsePartition, 'replicaNodes' | 'isrNodes' | 'o
 export class ClusterView {
   readonly #broker: Broker
   readonly #offline: ReadonlySet<number>
-  /** By partition group and replication factor. */
+  /** The replicas that were already described, by partition group and replication factor. */
   readonly #replicas = new Map<string, Replicas>()
 
   constructor(broker: Broker) {

@@ -33,10 +33,10 @@ export function controllerOf({ broker }: Call): number {
 export const metadata: Handler<MetadataRequest, MetadataResponse> = {
   async handle(call, request) {
     const { broker, version } = call
-    // After an old leader and a new one in quick succession, a consumer of librdkafka may stay with the wrong node for ever
-    // (confluentinc/librdkafka, pull request 5593).
+    // The response is made only when it can be sent, so that it is not stale. After an old leader and a new one in quick
+    // succession, a consumer of librdkafka may stay with the wrong node for ever (confluentinc/librdkafka, pull request 5593).
     await call.awaitTurn()
-    // A client that hears of no leader asks again on the same connection, for as long as that is open.
+    // The connection is closed, because a client that hears of no leader asks again on the same one for as long as that is open.
     if (call.isCutOff?.() === true)
       call.endAfterResponse('this node is cut off, so the client must ask another broker')
     // A node that has just started may not be among the brokers yet. Some clients give up when they see that.
@@ -105,12 +105,12 @@ async function findTopics(
   })
 }
 
-/** Java sends an empty name with an id. */
+/** Whether the request names the topic by its id. Java then sends an empty name. */
 function isById({ name, topicId }: MetadataRequestTopic): boolean {
   return name === undefined || (name === '' && topicId !== zeroUuid)
 }
 
-/** A string is the name of a topic that has to be created. */
+/** Returns the topic, the response with its error, or the name of a topic that has to be created. */
 function findTopic(
   call: Call,
   request: MetadataRequest,
@@ -189,7 +189,7 @@ export const describeCluster: Handler<DescribeClusterRequest, DescribeClusterRes
   fail: (_, { errorCode, text }, call) => describeClusterError(call, errorCode, text),
 }
 
-/** A client that may not describe the cluster learns of no operation. */
+/** Returns the authorized operations on the cluster. A client that may not describe the cluster learns of none. */
 function clusterOperations(
   call: Call,
   { includeClusterAuthorizedOperations: isWanted }: { readonly includeClusterAuthorizedOperations: boolean },

@@ -186,7 +186,7 @@ function describeBrokerSetting(
   }
 }
 
-/** As in Kafka, only those that are set: for this broker, or else for all. */
+/** Returns the throttles of a broker. As in Kafka, it lists only those that are set: for this broker, or else for all. */
 function describeThrottles(
   { broker }: Call,
   request: DescribeConfigsRequest,
@@ -230,7 +230,7 @@ function documentationOf({ hasEffect }: TopicSetting): string {
 
 const noGroupName = refusal('invalidRequest', 'the name of the group is empty')
 
-/** The empty name stands for all brokers. */
+/** Returns the error if there is no broker with this id. The empty name stands for all brokers. */
 function unknownBroker({ broker }: Call, name: string): Failure | undefined {
   const isKnown = name === '' || broker.brokers().some(({ id }) => `${id}` === name)
   return isKnown ? undefined : refusal('invalidRequest', `there is no broker ${name}`)
@@ -241,7 +241,7 @@ function noTopic(name: string): Failure {
   return problem === undefined ? unknownTopic(name) : refusal('invalidTopic', problem)
 }
 
-/** Names what has a configuration. With the oldest version, clients ask for something that does not exist here. */
+/** Lists the resources that have a configuration. Version 0 asks for client metrics, of which there are none here. */
 export const listConfigResources: Handler<ListConfigResourcesRequest, ListConfigResourcesResponse> = {
   async handle({ broker, version }, { resourceTypes: wanted }) {
     const names = {

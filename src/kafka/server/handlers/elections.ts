@@ -6,13 +6,13 @@ import { type Call, type Handler, timeoutOf } from './call.ts'
 import { partitionProblem, unknownTopic } from './partitions.ts'
 
 const electionTypes = { preferred: 0, unclean: 1 } as const
-/** A transfer to a replica that is in sync takes milliseconds. */
+/** The longest wait for a transfer of the leadership. One to a replica that is in sync takes milliseconds. */
 const transferMsMax = 5_000
 const notNeeded = refusal('electionNotNeeded', 'the partition has the wanted leader')
 
 /**
- * A group returns to its preferred leader by itself, after a pause. This request skips it, for all partitions of the group.
- * An unclean election never happens, because it could lose acknowledged records.
+ * Moves the leadership to the preferred leader at once, for all partitions of the same group; without this request, a group does
+ * that by itself after a pause. An unclean election never happens, because it could lose acknowledged records.
  */
 export const electLeaders: Handler<ElectLeadersRequest, ElectLeadersResponse> = {
   async handle(call, request) {
@@ -50,7 +50,7 @@ class Election {
   readonly #call: Call
   readonly #request: ElectLeadersRequest
   readonly #offline: ReadonlySet<number>
-  /** By group. Each outcome is final when its transfer has ended. */
+  /** The outcomes by partition group. Each is final when its transfer has ended. */
   readonly #outcomes = new Map<number | undefined, Failure>()
   readonly #transfers: Promise<void>[] = []
 
@@ -73,7 +73,7 @@ class Election {
     const { replicas, inSync } = broker.replicasOf(topic, partition)
     const [preferred = -1] = replicas
     if (isLed && leader === preferred) return notNeeded
-    // The other partitions of its group have not asked for the new leader.
+    // During a reassignment the preferred leader is the target's, which the other partitions of the group have not asked for.
     if (topic.reassigned?.[partition] !== undefined) return unavailable('the partition is being reassigned')
     if (!inSync.includes(preferred)) return unavailable(`broker ${preferred} is not in sync`)
     return this.#outcomes.get(topic.partitions[partition]) ?? this.#transfer(topic, partition, preferred)
@@ -106,7 +106,9 @@ function resultOf(partitionId: number, { errorCode, text }: Failure) {
   return { partitionId, errorCode, errorMessage: text }
 }
 
-/** Version 0 has no error for the whole request. */
+/**
+ * Returns the response for a failed request. Each partition has the error too, because version 0 has none for the whole request.
+ */
 function failed({ topicPartitions = [] }: ElectLeadersRequest, failure: Failure): ElectLeadersResponse {
   return {
     throttleTimeMs: 0,

@@ -1,6 +1,6 @@
 /**
  * Groups whose partitions the server assigns: consumer groups of the newer protocol (KIP-848), and the members of share groups.
- * The offsets of consumer groups and the list of groups are with those of all groups.
+ * Their offsets are served by `group-offsets.ts`, and the list of groups by `group-admin.ts`.
  */
 import { QuorateError } from '../../../base/util/index.ts'
 import {
@@ -21,7 +21,9 @@ import type { Call, Handler } from './call.ts'
 
 // ---- heartbeats -----------------------------------------------------------------------------------------------
 
-/** The coordinator sorts and saves a subscription in one step. */
+/**
+ * A subscription may name this many topics more than exist. It is limited because the coordinator sorts and saves it in one step.
+ */
 const missingTopicsMax = 10_000
 
 /** Both protocols have the same response. */
@@ -146,7 +148,7 @@ function describeHandler<Member extends DescribedMember>(
     async handle(call, { groupIds, includeAuthorizedOperations }) {
       const describeOne = (groupId: string): DescriptionResult<Member> => {
         const group = find(call, groupId)
-        // Tools then ask for a group of the classic protocol.
+        // After this error, tools ask for a group of the classic protocol.
         if (group === undefined)
           return refused(groupId, errorCodes.groupIdNotFound, `there is no ${kind} "${groupId}"`)
         const hidden = hiddenTopic(call, group.members)
@@ -187,7 +189,7 @@ function hiddenTopic(call: Call, members: readonly DescribedMember[]): Failure |
   return undefined
 }
 
-/** Without topics that were deleted meanwhile. */
+/** Returns the assignment with the names of its topics, and without topics that were deleted meanwhile. */
 function withNames({ broker }: Call, assignment: readonly TopicPartitions[]): DescribedAssignment {
   const topicPartitions = assignment.flatMap(({ topicId, partitions }) => {
     const topic = broker.topicById(topicId)

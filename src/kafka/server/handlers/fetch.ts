@@ -41,7 +41,7 @@ interface Position {
   /** The aborted transactions with records in `batches`. */
   aborted: readonly AbortedTransaction[]
   topic: Topic | undefined
-  /** As of the last read. */
+  /** The state of the partition at the last read. */
   state: PartitionState | undefined
   /** The broker from which the client should fetch instead. */
   readReplica: number | undefined
@@ -64,7 +64,8 @@ export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
     try {
       await reader.read()
       if (!reader.isDone) {
-        // Not before the read: a whole pipeline would then read before an unread response can stop its connection.
+        // The next request starts only now. If it started before the read, a whole pipeline would read its records before an
+        // unread response could stop the connection.
         call.passOn()
         await reader.wait()
       }
@@ -96,7 +97,10 @@ async function openAll(call: Call, request: FetchRequest): Promise<Position[][]>
   return topics.map(({ partitions }) => partitions)
 }
 
-/** Only brokers have replica ids. Members do not copy records with Fetch, so a client with the permission reads as a consumer. */
+/**
+ * Returns the error for a Fetch with a replica id from a client that may not act as a broker. Members do not copy records with
+ * Fetch, so a client with the permission reads as a consumer.
+ */
 function replicaRefusal(call: Call): Failure | undefined {
   const refused = forbidden(call, 'cluster-action', 'cluster')
   return refused && { ...refused, errorCode: errorCodes.topicAuthorizationFailed }
@@ -147,13 +151,16 @@ class BatchReader {
   readonly #bytesMax: number
   readonly #waitMs: number
   readonly #isCommittedOnly: boolean
-  /** Undefined: the client names no rack. */
+  /** Chooses the replica in the client's rack. Undefined if the client names no rack. */
   readonly #nearest: NearestReplica | undefined
   readonly #reads: NearestReplica['reads']
   #bytes = 0
   /** Memory of all reads, also of the batches that did not fit. It is freed after the response. */
   #heldBytes = 0
-  /** A batch did not fit. To read those of the other partitions for the space that is left would mostly be in vain. */
+  /**
+   * A batch did not fit, so the response is full. Reading the other partitions for the space that is left would mostly be in
+   * vain.
+   */
   #isFull = false
 
   constructor(call: Call, request: FetchRequest, positions: readonly Position[]) {
@@ -250,7 +257,7 @@ class BatchReader {
       position.aborted = this.#reads.abortedTransactions(topic, partition, position.first, position.next)
   }
 
-  /** The memory is reserved first, because many requests can start their reads before one has a result. */
+  /** Reads batches. Their memory is reserved first, because many requests can start their reads before one has a result. */
   async #readBatches(
     topic: Topic,
     { partition, next }: Position,
@@ -271,7 +278,7 @@ class BatchReader {
     }
   }
 
-  /** The response takes over the batches. */
+  /** Stops counting the batches as fetch memory, because the response takes them over. */
   release(): void {
     this.#call.fetchMemory.usedBytes -= this.#heldBytes
   }

@@ -140,7 +140,7 @@ async function deleteGroup({ broker, groups }: Call, groupId: string, places: Sh
   })
   const isMissing = errorCode === errorCodes.groupIdNotFound
   if (errorCode !== errorCodes.none && !isMissing) return errorCode
-  // An earlier attempt may have deleted only the group, and not yet its places in the partitions.
+  // An earlier attempt may have deleted only the group, and not yet its progress in the partitions.
   const hadPlaces = (isShared || (isMissing && !hasOffsets)) && (await places.forget(groupId))
   if (hasOffsets) await broker.groups.deleteOffsets(groupId, undefined, deleteTimeoutMs)
   return isMissing && !hadPlaces && !hasOffsets ? errorCode : errorCodes.none

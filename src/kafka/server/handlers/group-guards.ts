@@ -5,7 +5,7 @@ import type { Failure } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 import { type GuardedHandler, guardWhole } from './guard.ts'
 
-/** Requests of members of a group. */
+/** Guards a request of a group's member, which needs the read permission for the group. */
 export function ofGroup<Request extends { readonly groupId: string | undefined }, Response>(
   handler: Handler<Request, Response>,
 ): GuardedHandler<Request, Response> {

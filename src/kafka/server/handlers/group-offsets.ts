@@ -25,7 +25,10 @@ const offsetsTimeoutMs = 30_000
 const metadataBytesMax = 4096
 /** kafkajs resets a group to the start with this offset, and must read it back. */
 const earliest = -2
-/** The log has no negative offsets. `earliest` is stored as 0, which means the same for lag and backlogs, with this metadata. */
+/**
+ * The log has no negative offsets. So `earliest` is stored as 0, which means the same for lag and backlogs, and its metadata
+ * begins with this mark.
+ */
 const earliestMark = '\0earliest\0'
 
 // ---- OffsetCommit -------------------------------------------------------------------------------------------
@@ -58,14 +61,14 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
   fail: (request, { errorCode }) => commitResponse(request, () => errorCode),
 }
 
-/** Consumers go on while memory is short, but no further group begins. Error: `overloaded`. */
+/** Throws `overloaded` for a new group if memory is at its limit. The consumers of existing groups go on. */
 async function checkRoom({ broker, budget, groups }: Call, groupId: string): Promise<void> {
   if (budget.shortage('kafka')?.isRefused !== true || groups.use(groupId, (all) => all.has(groupId))) return
   if ((await broker.groups.offsets(groupId, offsetsTimeoutMs)).committed.length === 0)
     throw new QuorateError('overloaded', 'the node has no memory for the offsets of another group')
 }
 
-/** Undefined for a negative offset that means that there is none. */
+/** Returns the offset as it is stored. Undefined for a negative offset other than `earliest`, which means that there is none. */
 function storedOffset(
   partition: PartitionName,
   {
@@ -97,7 +100,7 @@ export function commitProblem(topic: Topic | undefined, partition: OffsetCommitR
   const { partitionIndex, committedOffset, committedMetadata = '' } = partition
   if (topic?.partitions[partitionIndex] === undefined) return errorCodes.unknownTopicOrPartition
   if (!Number.isSafeInteger(committedOffset)) return errorCodes.offsetOutOfRange
-  // A character has at most three bytes for each unit of its length.
+  // UTF-8 needs at most three bytes for each UTF-16 unit, so short metadata need not be encoded.
   const isShort = committedMetadata.length * 3 <= metadataBytesMax
   if (!isShort && utf8Encode(committedMetadata).length > metadataBytesMax)
     return errorCodes.offsetMetadataTooLarge
@@ -123,7 +126,8 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
       request.groups,
       async ({ groupId, memberId, memberEpoch, topics }) => {
         try {
-          // Only the coordinator knows the members. Elsewhere a stale member may read: it cannot commit.
+          // Only the coordinator knows the members. Other nodes let a stale member read, which is harmless because it cannot
+          // commit.
           const refused =
             call.groups.useIfHosted(groupId, ({ epochs }) =>
               epochs.checkFetch({ groupId, memberId, memberEpoch }),
@@ -149,7 +153,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
 function refuseFetch(request: OffsetFetchRequest, errorCode: number): OffsetFetchResponse {
   return {
     throttleTimeMs: 0,
-    // Version 1 has errors only here.
+    // Each partition has the error too, because version 1 has no other field for it.
     topics: (request.topics ?? []).map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => ({ ...noOffset, partitionIndex, errorCode })),
@@ -185,20 +189,23 @@ class GroupOffsets {
     this.#pending = pending
   }
 
-  /** The topic of an offset was deleted, or this node has not heard of it yet. */
+  /** Whether the topic of an offset is unknown: it was deleted, or this node has not heard of it yet. */
   get hasUnknownTopic(): boolean {
     return [...this.#committed.keys(), ...this.#pending].some(
       (name) => this.#call.broker.topicById(topicIdOf(name)) === undefined,
     )
   }
 
-  /** `isStable`: an offset that a transaction is about to change is an error, after which the consumer asks again. */
+  /**
+   * Reads the offsets. With `isStable`, one that a transaction is about to change is an error, after which the consumer asks
+   * again.
+   */
   static async read(call: Call, groupId: string, isStable: boolean): Promise<GroupOffsets> {
     const { committed, pending } = await call.broker.groups.offsets(groupId, offsetsTimeoutMs)
     return new GroupOffsets(call, committed, isStable ? pending : new Set())
   }
 
-  /** `wanted` undefined: of all partitions with one. */
+  /** Returns the offsets in the `wanted` partitions; if that is undefined, in all partitions that have one. */
   async topicsOf(
     wanted: readonly OffsetFetchRequestTopic[] | undefined,
   ): Promise<OffsetFetchResponseTopic[]> {
@@ -211,7 +218,8 @@ class GroupOffsets {
         if (!this.#isFirst(name, partitionIndex)) return undefined
         const refused = forbidden(call, 'describe', 'topic', name)
         if (refused !== undefined) return { ...noOffset, partitionIndex, errorCode: refused.errorCode }
-        // After "no offset", the consumer would begin at an end of the restored partition.
+        // A topic that is being restored gets a retriable error. After "no offset", the consumer would begin at an end of the
+        // partition.
         if (call.broker.restoringTopic(name) !== undefined)
           return { ...noOffset, partitionIndex, errorCode: errorCodes.unstableOffsetCommit }
         return this.#fieldsOf(call.broker.topic(name), partitionIndex)
@@ -220,7 +228,7 @@ class GroupOffsets {
     return results.map(({ topic, partitions }) => ({ name: topic.name, partitions }))
   }
 
-  /** The topics that the client may know, in order. */
+  /** Returns the topics with offsets that the client may describe, sorted by name; but only at the first call. */
   #allTopics(): readonly OffsetFetchRequestTopic[] {
     if (this.#hasListedAll) return []
     this.#hasListedAll = true

@@ -67,8 +67,8 @@ function coordinatorIn({ broker }: Call, number: number): Promise<Coordinator> {
 
 /**
  * The coordinators that this node leads. Clients ask every broker for the groups and transactions that it coordinates, and fail
- * if one refuses. So the others respond with an empty list. Error: `no-leader` while a coordinator has no leader, because no list
- * would have its share.
+ * if one refuses. So a node that leads none responds with an empty list. Error: `no-leader` while a coordinator has no leader,
+ * because no node would list its groups.
  */
 export async function ledCoordinators({ broker }: Call): Promise<readonly number[]> {
   const { numbers } = broker.coordinators
@@ -135,7 +135,7 @@ export const joinGroup: Handler<JoinGroupRequest, JoinGroupResponse> = {
 
 export const syncGroup: Handler<SyncGroupRequest, SyncGroupResponse> = {
   async handle(call, request) {
-    // Older versions do not have them, and then they are not checked.
+    // From version 5 on, the protocol type and name are required. Older versions lack them, and then they are not checked.
     const isComplete = request.protocolType !== undefined && request.protocolName !== undefined
     if (call.version >= 5 && !isComplete) return syncRefusal(errorCodes.inconsistentGroupProtocol)
     const response = await wait<SyncResult>(call, request.groupId, ({ classic }, nowMs, resolve) =>
@@ -156,7 +156,7 @@ function syncRefusal(errorCode: number): SyncGroupResponse {
   }
 }
 
-/** Waits for the other members of the group. Undefined: the connection has closed, so there is no response. */
+/** Starts a JoinGroup or SyncGroup, and waits for the other members. Resolves to undefined if the connection closes meanwhile. */
 function wait<Outcome extends JoinResult | SyncResult>(
   { groups, passOn, onHurry }: Call,
   groupId: string,

@@ -2,19 +2,19 @@ import { everything, permissionsAfterWait } from '../access/index.ts'
 import { distinct, type Failure, mapInTurns } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** A handler that asks first what its client may do. The server accepts no other one, so no request can lack a rule. */
+/** A handler that first checks the permissions of its client. The server accepts no other kind, so no request can lack a rule. */
 export interface GuardedHandler<Request, Response> extends Handler<Request, Response> {
   readonly isGuarded: true
 }
 
-/** Every client may do this, or the handler itself asks for the permissions of the client. */
+/** Marks a handler that needs no guard: every client may use it, or it checks the permissions itself. */
 export function open<Request, Response>(
   handler: Handler<Request, Response>,
 ): GuardedHandler<Request, Response> {
   return guardWhole(handler, () => undefined)
 }
 
-/** The request is served or refused as a whole. `refusalOf` returns undefined if it is allowed. */
+/** Guards a request that is served or refused as a whole. `refusalOf` returns undefined if it is allowed. */
 export function guardWhole<Request, Response>(
   handler: Handler<Request, Response>,
   refusalOf: (call: Call, request: Request) => Failure | undefined,
@@ -31,7 +31,10 @@ export function guardWhole<Request, Response>(
   }
 }
 
-/** For a request that waits for other clients: its client may have lost the permission by the time of the response. */
+/**
+ * Like `guardWhole`, and checks again before the response. A request that waits for other clients may lose its permission
+ * meanwhile.
+ */
 export function guardTwice<Request, Response>(
   handler: Handler<Request, Response>,
   refusalOf: (call: Call, request: Request) => Failure | undefined,
@@ -44,7 +47,7 @@ export function guardTwice<Request, Response>(
   return guardWhole({ ...handler, handle }, refusalOf)
 }
 
-/** A name that the list `names` repeats is in the response once. Otherwise a small request could have a huge response. */
+/** Removes repeated names from the list `names` of a request. Otherwise a small request could have a huge response. */
 export function withoutRepeats<
   Names extends string,
   Request extends Record<Names, readonly string[]>,
@@ -84,7 +87,7 @@ export function guardEach<
     const refused = await mapInTurns(call.time, all, (item) => refusalOf(call, item, request))
     const allowed = all.filter((_, i) => refused[i] === undefined)
     if (allowed.length === all.length) return await handler.handle(call, request)
-    // An empty list can mean everything.
+    // The handler is not called with an empty list, which can mean everything.
     let response: Response | undefined
     if (allowed.length > 0) response = await handler.handle(call, withItems(request, allowed))
     const served = listIn(response, results) ?? []

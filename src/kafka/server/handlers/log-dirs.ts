@@ -10,7 +10,9 @@ import {
 import { mapInTurns, mapPartitions } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** The folder of the partitions in the data directory of a node, whose path is no business of clients. */
+/**
+ * The name of the one log directory that clients see. It is relative, so that they do not learn the path of the data directory.
+ */
 const directory = 'topics'
 const unknownBytes = -1
 
@@ -35,7 +37,10 @@ export const describeLogDirs: Handler<DescribeLogDirsRequest, DescribeLogDirsRes
   fail: (_, { errorCode }) => ({ throttleTimeMs: 0, errorCode, results: [] }),
 }
 
-/** `wanted` undefined: all partitions. Partitions that this node does not have are left out, as in Kafka. */
+/**
+ * Returns the sizes of the `wanted` partitions, or of all if that is undefined. Those that this node does not have are left out,
+ * as in Kafka.
+ */
 function describeTopic(
   { broker }: Call,
   topic: Topic,

@@ -25,7 +25,7 @@ export function withNewTopics<Request, Response>(
   }
 }
 
-/** For the many requests that have a list `topics` with names. */
+/** Returns the names in the list `topics`, which many requests have. */
 export function topicNames(request: {
   readonly topics: readonly { readonly name: string | undefined }[] | undefined
 }): readonly (string | undefined)[] {

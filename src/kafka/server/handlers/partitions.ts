@@ -40,7 +40,7 @@ export function partitionProblem(
   if (leaderEpoch < 0) return undefined
   const { epoch } = broker.leaderOf(topic, partition)
   if (leaderEpoch === epoch) return undefined
-  // After UNKNOWN_LEADER_EPOCH, clients ask the same node again.
+  // A node without a replica will never learn the epoch, and after UNKNOWN_LEADER_EPOCH clients would ask it again.
   if (leaderEpoch > epoch && broker.storedBytes(topic, partition) === undefined)
     return refusal('notLeaderOrFollower', 'this node has no replica of the partition')
   return leaderEpoch < epoch
@@ -59,9 +59,9 @@ export function currentLeader({ broker }: Call, topic: Topic, partition: number)
 }
 
 /**
- * The same for Produce and Fetch, where it is optional. A response that waits behind another one names none, and its client asks
- * for metadata. Otherwise the leaders of different moments would arrive together, after which librdkafka can stay with the wrong
- * node for ever (confluentinc/librdkafka, pull request 5593).
+ * Like `currentLeader`, for Produce and Fetch, where the leader is optional. A response that waits behind another one names none,
+ * and its client asks for metadata. Otherwise the leaders of different moments would arrive together, after which librdkafka can
+ * stay with the wrong node for ever (confluentinc/librdkafka, pull request 5593).
  */
 export function leaderHint(call: Call, topic: Topic, partition: number): CurrentLeader | undefined {
   const leader = currentLeader(call, topic, partition)
@@ -72,7 +72,7 @@ export function leaderHint(call: Call, topic: Topic, partition: number): Current
 export function endpointsOf({ broker }: Call, leaders: Iterable<CurrentLeader | undefined>): NodeEndpoint[] {
   const ids = new Set<number>()
   for (const leader of leaders) if (leader !== undefined) ids.add(leader.leaderId)
-  // Nearly every response.
+  // Nearly every response names no leader.
   if (ids.size === 0) return []
   return broker
     .brokers()
@@ -88,7 +88,7 @@ const earliest = -2
 const maxTimestamp = -3
 const earliestLocal = -4
 const latestTiered = -5
-/** Searches by time in one partition and request. Each may expand a batch. Kafka allows one. */
+/** The most searches by time for one partition in one request. Each may expand a batch. Kafka allows one. */
 const searchesMax = 16
 
 export const listOffsets: Handler<ListOffsetsRequest, ListOffsetsResponse> = {
@@ -163,8 +163,8 @@ async function listOffset(
 type FindRecord = (timestamp: number) => Promise<FoundRecord | undefined>
 
 /**
- * The first record with the largest timestamp. Its segment knows that timestamp, unless a record with a larger one was deleted or
- * compacted away. Then a binary search finds it.
+ * Returns the first record with the largest timestamp. The segments know that timestamp, unless its record was deleted or
+ * compacted away. Then a binary search finds the largest that is left.
  */
 async function findNewest({ segments }: PartitionState, find: FindRecord): Promise<FoundRecord | undefined> {
   let high = -1
@@ -172,7 +172,7 @@ async function findNewest({ segments }: PartitionState, find: FindRecord): Promi
   let newest = await find(high)
   if (newest !== undefined) return newest
   newest = await find(-1)
-  // No record has the time `high` or a later one.
+  // Invariant: no record has the time `high` or a later one.
   while (newest !== undefined && newest.timestamp + 1 < high) {
     const middle: number = newest.timestamp + Math.floor((high - newest.timestamp) / 2)
     const later: FoundRecord | undefined = await find(middle)
@@ -188,7 +188,10 @@ function offsetError(partitionIndex: number, errorCode: number): ListOffsetsResp
 
 // ---- OffsetForLeaderEpoch -----------------------------------------------------------------------------------
 
-/** A consumer asks where an epoch ended, to find out whether the log was cut behind its position. It never is, see `broker`. */
+/**
+ * Tells a consumer where a leader epoch ended, so that it can find out whether the log was truncated behind its position. That
+ * never happens here, because a partition has only committed records.
+ */
 export const offsetForLeaderEpoch: Handler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> = {
   async handle(call, request) {
     const results = await mapPartitionsInParallel(call.time, request.topics, ({ topic }, partition) =>
@@ -284,7 +287,7 @@ async function deleteBefore(
   if (topicId !== zeroUuid && topicId !== topic.id) return refuse(errorCodes.unknownTopicId)
   const problem = partitionProblem(call, topic, partitionIndex, -1)
   if (problem !== undefined) return refuse(problem.errorCode)
-  // An old record may be the only value of its key.
+  // A topic that is only compacted refuses this, because an old record may be the only value of its key.
   if (hasPolicy(topic.configuration, 'compact') && !hasPolicy(topic.configuration, 'delete'))
     return refuse(errorCodes.policyViolation)
   if (offset < -1 || !Number.isSafeInteger(offset)) return refuse(errorCodes.offsetOutOfRange)

@@ -25,7 +25,7 @@ import { partitionProblem } from './partitions.ts'
 const checkedBytesMax = 1024 * 1024
 /** Even the smallest batch costs about as much as this many bytes. */
 const batchCostBytes = 4 * 1024
-/** Wrong records that one response names. */
+/** One response names at most this many invalid records. */
 const recordErrorsMax = 1_000
 
 /** A batch that can be appended. */
@@ -33,7 +33,7 @@ export interface AcceptedBatch extends Append {
   /** Its producer numbers its batches, so a retried one is recognised. */
   readonly isNumbered: boolean
   readonly appendTimeMs: number
-  /** Undefined: the batch belongs to no transaction. */
+  /** The producer of a transactional batch. Undefined if the batch belongs to no transaction. */
   readonly producer: ProducerEpoch | undefined
 }
 
@@ -51,7 +51,7 @@ export class ProduceCheck {
     this.#nowMs = Math.floor(call.time.wallMs())
   }
 
-  /** `topic` is a failure if there is none. */
+  /** Checks the batch of one partition. If the topic does not exist, `topic` is the failure to return. */
   async check(
     topic: Topic | Failure,
     { index, records }: ProduceRequestPartition,
@@ -73,7 +73,7 @@ export class ProduceCheck {
     const hasAppendTime = settingOf(topic.configuration, 'message.timestamp.type') === 'LogAppendTime'
     const checked = await call.broker.checkRecords(batch, this.#rulesOf(topic))
     if ('errorCode' in checked) {
-      // The size to which its records were expanded is unknown.
+      // A refused batch counts as a full turn, because the size to which its records were expanded is unknown.
       this.#checkedBytes = checkedBytesMax
       this.#recordErrorsLeft -= checked.recordErrors.length
       return checked

@@ -4,11 +4,11 @@ import { errorCodes, type ProduceRequest, type ProduceResponse } from '../../cod
 import { type Failure, failureOf, refusal } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** About 10 MB in a second for each connection. */
+/** The rate to which producers are slowed down: about 10 MB in a second for each connection. */
 const throttledBytesPerMs = 10_000
-/** Some clients send their heartbeats on the same connection. */
+/** A pause is limited, because some clients send their heartbeats on the same connection. */
 const throttleMsMax = 1_000
-/** Also for clients that retry without a backoff. */
+/** The pause after a refusal. It slows down clients that retry without a backoff, too. */
 const refusedPauseMs = 100
 
 /** All clients retry after these codes, and know that nothing was stored. */
@@ -47,7 +47,10 @@ export function withinBudget(
   }
 }
 
-/** A short node hands its partitions over. Only NOT_LEADER_OR_FOLLOWER makes every client look for the new leader. */
+/**
+ * Returns the error for each partition. A node that is short of resources hands its partitions over, and those that it no longer
+ * leads get NOT_LEADER_OR_FOLLOWER: only that code makes every client look for the new leader.
+ */
 function refusalsAt({ broker }: Call, ofShortage: Failure): FailureOfPartition {
   const byGroup = new Map<number, Failure>()
   const find = (topic: Topic, partition: number): Failure => {

@@ -25,11 +25,11 @@ import { type FailureOfPartition, withinBudget } from './produce-shortage.ts'
 
 /** The broker makes one command of batches that have at most this size together. */
 const partBytesMax = 1024 * 1024
-/** A command is applied without a pause. */
+/** One command has at most this many batches, because it is applied without a pause. */
 const partBatchesMax = 4 * itemsPerTurn
 /** Other work may run after this many bytes were copied into commands. */
 const turnBytesMax = 4 * partBytesMax
-/** Errors with a message in one response. A message is many times larger than the partition in the request. */
+/** At most this many errors in a response have a message. A message is many times larger than the partition in the request. */
 const explainedErrorsMax = 100
 
 /** A batch that can be appended, and where its response belongs. */
@@ -86,7 +86,7 @@ function refuseAll(
   return responseWith(call, request, outcomes)
 }
 
-/** Notes the batches of a transaction that were refused without an append. The next request must not have started. */
+/** Notes the batches of a transaction that were refused without an append. Call it before the next request starts. */
 function noteRefusals(
   { broker, session }: Call,
   request: ProduceRequest,
@@ -104,7 +104,7 @@ function noteRefusals(
   }
 }
 
-/** `outcomes` are in the order of the partitions in the request. */
+/** Returns the response, or undefined for acks=0. `outcomes` are in the order of the partitions in the request. */
 function responseWith(
   call: Call,
   request: ProduceRequest,
@@ -149,7 +149,7 @@ async function checkAll(
       if ('errorCode' in checked) outcomes.push(failed(partition.index, checked))
       else {
         batches.push({ ...checked, outcomeAt: outcomes.length })
-        // Its response takes this place when it is known.
+        // This is a placeholder, which the result of the append replaces.
         outcomes.push(failed(partition.index, noResponse))
       }
     }
@@ -179,7 +179,7 @@ async function withinBacklog(
 
 /**
  * Finds the transaction of each batch that has one. Batches that may not join it get their response now. A late batch of an
- * earlier transaction is among them, or the partition refuses it.
+ * earlier transaction is refused either here or by its partition.
  */
 async function joinTransactions(
   call: Call,
@@ -239,8 +239,9 @@ async function join(
 }
 
 /**
- * A message to the coordinator or its response can be lost with a connection, and nothing shows that while the coordinator stays
- * the same. A single attempt would hold up the producer for the whole timeout of its request. To join twice does no harm.
+ * Repeats the join with growing timeouts, which does no harm. A message to the coordinator or its response can be lost with a
+ * connection, and nothing shows that while the coordinator stays the same. A single attempt would hold up the producer for the
+ * whole timeout of its request.
  */
 async function joinInAttempts(
   timeoutMs: number,
@@ -257,7 +258,10 @@ async function joinInAttempts(
   }
 }
 
-/** A refusal would cost the client its retry backoff, which is longer than a split. Later requests wait behind this one. */
+/**
+ * Waits for a split, and returns the batches with their new groups. A refusal would cost the client its retry backoff, which is
+ * longer than a split. Later requests wait behind this one.
+ */
 async function afterSplit(
   { broker }: Call,
   split: Promise<unknown>,
@@ -332,7 +336,7 @@ function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {
   return parts
 }
 
-/** Replaces the responses of the batches by their results. */
+/** Appends the batches, and replaces their placeholders in `outcomes` by the results. */
 async function appendAll(
   call: Call,
   request: ProduceRequest,
@@ -398,8 +402,9 @@ function skipsNumbers({ errorCode }: AppendResult): boolean {
 }
 
 /**
- * If the first batch of a producer does not begin with 0, an earlier one is still on its way, and the client sends this one
- * again. A topic that was deleted and created again gives the batch a second attempt instead: see `EarlyBatches`.
+ * Returns the final result for a batch that skips sequence numbers. If the first batch of a producer does not begin with 0, an
+ * earlier one is still on its way, and the client is told to send this one again. In a topic that was deleted and created again,
+ * the batch gets a second attempt instead: see `EarlyBatches`.
  */
 async function retryEarly(
   { broker, session, time }: Call,
@@ -423,7 +428,10 @@ async function retryEarly(
   }
 }
 
-/** Undefined if no batch belongs to a transaction. All are in one group, and so have one leader epoch. */
+/**
+ * Returns what `RefusedBatches` needs to know about the start of an append, or undefined if no batch belongs to a transaction.
+ * All batches are in one group, and so have one leader epoch.
+ */
 function startOf({ broker, session }: Call, appends: readonly CheckedBatch[]): AppendStart | undefined {
   const batch = appends.find(({ producer }) => producer !== undefined)
   if (batch === undefined) return undefined

@@ -7,7 +7,7 @@ import {
 import type { Quota } from '../quotas/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** A Fetch may get as much as its client can use in this time, so that there are few small responses. */
+/** A Fetch may get at least what its client's quota allows in this time, so that there are few small responses. */
 const fetchedMsMin = 100
 /**
  * Longest pause of a consumer. If its debt is larger, its next Fetch gets no records and another pause. In between there is time
@@ -15,7 +15,10 @@ const fetchedMsMin = 100
  */
 const fetchPauseMsMax = 5_000
 
-/** The client learns how long it should wait, and the server reads nothing from its connection for this time (KIP-219). */
+/**
+ * Applies the producer quota: the client learns how long it should wait, and the server reads nothing from its connection for
+ * this time (KIP-219).
+ */
 export function withProducerQuota(
   handler: Handler<ProduceRequest, ProduceResponse>,
 ): Handler<ProduceRequest, ProduceResponse> {

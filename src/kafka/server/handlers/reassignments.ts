@@ -26,7 +26,7 @@ export const alterPartitionReassignments: Handler<
       timedOut: (wanted: AlterPartitionReassignmentsRequestTopic, failure: Failure) =>
         results(wanted, () => failure),
     }
-    // One at a time, because all topics count towards the limit of groups.
+    // The topics are changed one at a time, because all of them count towards the limit of pinned groups.
     return { ...alterResponse(request, none), responses: await changeEach(call, request.topics, actions, 1) }
   },
   fail: alterResponse,
@@ -100,14 +100,17 @@ function results(
   }
 }
 
-/** Lists what clients have asked for. Kafka's tool would refuse to begin while the cluster's own moves were listed. */
+/**
+ * Lists only the reassignments that clients have asked for. Kafka's tool would refuse to begin while the cluster's own moves were
+ * listed.
+ */
 export const listPartitionReassignments: Handler<
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse
 > = {
   async handle(call, request) {
     const { broker, time } = call
-    // A tool takes a partition that is not listed for finished, and may ask another node than the one that began it.
+    // The catalog must be current: a tool takes an unlisted partition for finished, and may have begun its move at another node.
     await broker.confirmCatalog(timeoutOf(request.timeoutMs))
     const wanted: readonly { readonly name: string; readonly partitionIndexes?: readonly number[] }[] =
       request.topics ?? broker.topics()
@@ -123,7 +126,10 @@ export const listPartitionReassignments: Handler<
   fail: (_, { errorCode, text }) => ({ throttleTimeMs: 0, errorCode, errorMessage: text, topics: [] }),
 }
 
-/** Undefined also while a cancelled reassignment is being undone. */
+/**
+ * Returns the reassignment that is under way for a partition, with the replicas that it adds and removes. Undefined if there is
+ * none, or if a cancelled one is being undone.
+ */
 function ongoing(
   { broker }: Call,
   topic: Topic,

@@ -34,7 +34,7 @@ import {
 import { type Failure, refusal } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 
-/** As many bytes as `hashPassword` takes for a salt. */
+/** The size of a decoy's salt, which equals that of the salts of `hashPassword`. */
 const saltBytes = 16
 
 type BeginExchange = (access: KafkaAccess, entropy: Entropy) => SaslExchange
@@ -57,7 +57,10 @@ function plain({ users, authenticator }: KafkaAccess): SaslExchange {
   })
 }
 
-/** Only a token leads to the user of the members, and no password of a user who was created with this name. */
+/**
+ * Returns the stored password of a user. The members' own user has none, even if somebody has created a user with its name: only
+ * a token can log in as that.
+ */
 function credentialsOf(users: KafkaUsers, user: string): Credentials | undefined {
   return user === memberUser ? undefined : users.user(user)?.credentials
 }
@@ -86,7 +89,7 @@ function scram(access: KafkaAccess, entropy: Entropy, mechanism: ScramMechanism)
     nonce: `${randomU64(entropy).toString(36)}${randomU64(entropy).toString(36)}`,
     verifierOf(user) {
       const credentials = credentialsOf(access.users, user) ?? {}
-      // Made for every user, so that the response always takes as long.
+      // The decoy is computed for existing users too, so that the response time does not reveal whether a user exists.
       const verifierOfNobody = decoy(access, mechanism, user)
       return { credentials, verifier: credentials[field] ?? verifierOfNobody }
     },
@@ -131,7 +134,8 @@ export const saslAuthenticate: Handler<SaslAuthenticateRequest, SaslAuthenticate
   async handle(call, { authBytes }) {
     const response = await proceed(call, authBytes)
     if (!('errorCode' in response)) return authenticateResponse(response.bytes, undefined, response.lifeMs)
-    // Clients take every error in this response as final, and connect again after a close.
+    // A failure that may be temporary closes the connection without a response. Clients take every error in this response as
+    // final, but connect again after a close.
     if (response === withoutKeys) call.endConnection(`its login has failed: ${response.text}`)
     else if (await mayBeOutdated(call))
       call.endConnection('its login has failed, and the users here may be outdated')
@@ -153,7 +157,9 @@ async function mayBeOutdated({ access, session }: LoginCall): Promise<boolean> {
   }
 }
 
-/** `lifeMs`: the client must authenticate again within this time (KIP-368). 0: its login does not end by itself. */
+/**
+ * Returns the response. The client must authenticate again within `lifeMs` (KIP-368); with 0, its login does not end by itself.
+ */
 function authenticateResponse(
   authBytes: Uint8Array,
   failure: Failure | undefined,
@@ -204,7 +210,10 @@ async function proceed(
   return { bytes: response, lifeMs: lifeOf(access, proved) }
 }
 
-/** A password is valid until it changes, and nobody knows when that is. Then the client connects anew. */
+/**
+ * Returns the lifetime of a login in milliseconds: that of its token, or 0 for a password. A password is valid until it changes,
+ * which nobody can foresee; the client then connects anew.
+ */
 function lifeOf({ authenticator }: KafkaAccess, { by }: Proved): number {
   const lifeMs = typeof by === 'string' ? authenticator.tokenLifeMs(by) : Number.POSITIVE_INFINITY
   return Number.isFinite(lifeMs) ? Math.max(Math.floor(lifeMs), 1) : 0

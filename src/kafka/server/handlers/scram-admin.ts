@@ -38,7 +38,7 @@ const mechanisms: readonly Mechanism[] = [
 const [iterationsMin, iterationsMax] = [4096, 16_384]
 
 const noUsers = refusal('securityDisabled', 'this server has no users')
-/** All passwords of a request are hashed in one step. */
+/** A request changes at most this many passwords, because all of them are hashed in one step. */
 const changesMax = 2_000
 const tooMany = refusal('invalidRequest', `a request can change ${changesMax} passwords`)
 
@@ -173,7 +173,8 @@ function changeOf(
       return refusal('resourceNotFound', `the user has no password for ${mechanism.name}`)
     delete credentials[mechanism.field]
   }
-  // The hash of etcd is of the same password, and the next login with it would bring the verifiers back.
+  // The bcrypt hash for etcd's clients goes with the last verifier: the next login with that password would bring the verifiers
+  // back.
   if (mechanisms.every(({ field }) => credentials[field] === undefined)) delete credentials.bcrypt
   for (const upsertion of upserted) {
     const mechanism = mechanisms.find(({ number }) => number === upsertion.mechanism)

@@ -22,7 +22,7 @@ type Read<Request> = (reader: KafkaReader, version: number) => Request
 type Write<Response> = (writer: KafkaWriter, response: Response, version: number) => void
 type ToFailure = (error: unknown) => Failure
 
-/** These change nothing, so they follow a change of permissions when their node has applied it. */
+/** The APIs that change nothing. They need no access lease, and follow a change of permissions once their node has applied it. */
 const readingApis =
   /^(ApiVersions|FindCoordinator|Metadata|OffsetForLeaderEpoch|(Offset)?Fetch|List.*|Sasl.*|.*Describe.*)$/
 
@@ -40,7 +40,7 @@ export function api<Request, Response extends object>(
   return {
     ...described,
     async serve(call, reader) {
-      // Before any pause: the lease must hold at the moment at which the call got its permissions.
+      // This is checked before any pause: the lease must hold at the moment at which the call got its permissions.
       const lacksLease = needsLease && call.access?.lease?.isHeld() === false
       let request = reader.readSlice(read, call.version)
       while (request === undefined) {
@@ -70,7 +70,7 @@ async function withLease(call: Call): Promise<Call> {
   return { ...call, permissions: currentPermissions(call) }
 }
 
-/** Requests to the coordinator of consumer groups and transactions. */
+/** Like `api`, for requests to the coordinator of consumer groups and transactions, which have their own error codes. */
 export function groupApi<Request, Response extends object>(
   key: number,
   read: Read<Request>,

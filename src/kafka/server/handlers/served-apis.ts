@@ -41,10 +41,10 @@ const apiVersions: GuardedHandler<ApiVersionsRequest, ApiVersionsResponse> = ope
   fail: (_, { errorCode }) => apiVersionsResponse(errorCode),
 })
 
-/** Clients then use the newer protocol of transactions (KIP-890). */
+/** The feature that makes clients use the newer protocol of transactions (KIP-890). */
 const transactionFeature = { name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 }
 
-/** A member that has to wait can still acknowledge records. */
+/** ShareFetch under the consumer quota. A member that has to wait gets no records, but can still acknowledge some. */
 const limitedShareFetch = withConsumerQuota(shareFetch, (call, request) =>
   shareFetch.handle(call, { ...request, maxRecords: 0 }),
 )
@@ -68,7 +68,7 @@ const guarded = {
         ? undefined
         : forbidden(call, 'write', 'transactional-id', transactionalId),
   ),
-  /** It needs `read` for each topic, and a client may name topics by their ids. */
+  /** The handler checks `read` for each topic itself, because a client may name topics by their ids. */
   fetch: open(withConsumerQuota(fetchBatches, fetchNothing)),
   listOffsets: guardEach(partitions.listOffsets, 'topics', 'topics', (call, { name }) =>
     forbidden(call, 'describe', 'topic', name),
@@ -83,7 +83,7 @@ const guarded = {
   // ---- transactions
   initProducerId: guardWhole(transactions.initProducerId, (call, { transactionalId }) => {
     if (transactionalId !== undefined) return forbidden(call, 'write', 'transactional-id', transactionalId)
-    // Java's producers are idempotent unless they are told otherwise, so a client that may write to a topic may be that, too.
+    // Java's producers are idempotent by default, so write permission for any topic is enough to get a producer id.
     return call.permissions.allowsAny('write', 'topic')
       ? undefined
       : forbidden(call, 'idempotent-write', 'cluster')
@@ -99,7 +99,7 @@ const guarded = {
     ),
   ),
   endTxn: ofTransaction(transactions.endTxn),
-  /** Leaves out those that the client may not describe. */
+  /** The handler leaves out the transactions that the client may not describe. */
   listTransactions: open(transactionAdmin.listTransactions),
   describeTransactions: withoutRepeats(
     guardEach(
@@ -115,7 +115,7 @@ const guarded = {
   ),
 
   // ---- the cluster and its topics
-  /** The brokers are for everybody. Topics need `describe`, and new ones `create`. */
+  /** Every client may see the brokers. The handler checks `describe` for topics, and `create` for new ones. */
   metadata: open(metadata),
   describeCluster: open(describeCluster),
   describeTopicPartitions: open(describeTopicPartitions),
@@ -123,7 +123,7 @@ const guarded = {
   createTopics: guardEach(topics.createTopics, 'topics', 'topics', (call, { name }) =>
     topics.creationRefusal(call, name),
   ),
-  /** It needs `delete`, and a client may name topics by their ids. */
+  /** The handler checks `delete` itself, because a client may name topics by their ids. */
   deleteTopics: open(topics.deleteTopics),
   createPartitions: guardEach(topics.createPartitions, 'topics', 'results', (call, { name }) =>
     forbidden(call, 'alter', 'topic', name),
@@ -169,7 +169,8 @@ const guarded = {
     guardWhole(
       epochGroups.consumerGroupHeartbeat,
       (call, { subscribedTopicNames, subscribedTopicRegex = '' }) =>
-        // The group finds the topics of a pattern for all its members, so it cannot leave some out for one of them.
+        // A pattern needs the permission for all topics: the group matches it once for all members, and cannot leave topics out
+        // for one.
         subscriptionRefusal(call, [
           ...(subscribedTopicNames ?? []),
           ...(subscribedTopicRegex === '' ? [] : ['*']),
@@ -193,7 +194,7 @@ const guarded = {
     guardEach(groupAdmin.describeGroups, 'groups', 'groups', describeRefusal),
     'groups',
   ),
-  /** Leaves out those that the client may not describe. */
+  /** The handler leaves out the groups that the client may not describe. */
   listGroups: open(groupAdmin.listGroups),
   deleteGroups: guardEach(groupAdmin.deleteGroups, 'groupsNames', 'results', (call, group) =>
     forbidden(call, 'delete', 'group', group),
@@ -205,7 +206,7 @@ const guarded = {
       forbidden(call, 'read', 'topic', name),
     ),
   ),
-  /** The handler leaves out topics, or refuses those that the client has named. */
+  /** The handler leaves out the topics that the client may not describe, or refuses them if the client has named them. */
   offsetFetch: guardWhole(
     guardEach(groupOffsets.offsetFetch, 'groups', 'groups', (call, { groupId }) =>
       describeRefusal(call, groupId),

@@ -42,7 +42,7 @@ export const shareAcknowledge: Handler<ShareAcknowledgeRequest, ShareAcknowledge
   fail: (request, failure, call) => responseWith(call, request, failure, []),
 }
 
-/** The partitions of a request, without their topics. */
+/** Returns the partitions of all topics of a request as one list. */
 export function partitionsOf({
   topics,
 }: Pick<ShareAcknowledgeRequest, 'topics'>): readonly AcknowledgedPartition[] {
@@ -71,13 +71,15 @@ export async function openShare(
   }
 }
 
-/** With the permissions of this moment, because a member may have waited for a long time. */
+/**
+ * Returns why the member may not read the partition. It uses the current permissions, because a member may have waited for long.
+ */
 export function readRefusal(call: Call, { topic, group }: SharePlace): Failure | undefined {
   const client = { permissions: permissionsAfterWait(call) }
   return forbidden(client, 'read', 'topic', topic.name) ?? forbidden(client, 'read', 'group', group)
 }
 
-/** Takes over what a member says about its records. The caller saves the partition before it responds. */
+/** Applies a member's acknowledgements in one partition. The caller saves the partition before it responds. */
 export async function acknowledge(
   call: Call,
   session: ShareSession,
@@ -91,7 +93,7 @@ export async function acknowledge(
     return refusal('invalidRecordState', 'the member does not hold all of these records')
   if (errorCode !== errorCodes.none)
     return refusal('invalidRequest', 'the acknowledged records are not in order')
-  // Returned records are for another member.
+  // This wakes another member, which can get the records that were released.
   share.changed()
   return share
 }
@@ -105,7 +107,7 @@ export async function saved(share: HostedShare): Promise<Failure> {
   }
 }
 
-/** For a client that asked the wrong node. */
+/** Returns the leader of the partition if the client has asked the wrong node, and otherwise -1. */
 export function leaderFor(
   call: Call,
   { topicId, partition }: SessionPartition,

@@ -32,9 +32,9 @@ import {
   saved,
 } from './share-acknowledge.ts'
 
-/** `ShareAcquireMode` of Kafka: never more records than the member wants. Otherwise, it gets whole batches. */
+/** The `ShareAcquireMode` in which a member gets no more records than it wants. In the other mode, it gets whole batches. */
 const recordLimit = 1
-/** A member takes few records at a time, so more bytes would mostly be read in vain. */
+/** The limit of one read. A member takes few records at a time, so more bytes would mostly be read in vain. */
 const readBytesMax = 1024 * 1024
 const deliveryCountMax = 0x7fff
 /** A fetch reads a partition again if an election or an administrator has made its share outdated. */
@@ -63,10 +63,10 @@ export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
 
 /** The outcome for one partition. */
 interface Result extends SessionPartition {
-  /** Has the acknowledgements. Undefined if there were none, or if they were refused. */
+  /** The share in which the acknowledgements were applied. Undefined if there were none, or if they were refused. */
   acknowledged: HostedShare | undefined
   acknowledgeFailure: Failure
-  /** Has delivered the records. It is another one if the partition was read again meanwhile. */
+  /** The share that has delivered the records. It differs from `acknowledged` if the state was read again meanwhile. */
   share: HostedShare | undefined
   failure: Failure
   delivered: readonly DeliveredRecords[]
@@ -107,17 +107,20 @@ class ShareFetch {
     }
   }
 
-  /** Waits for records if there are none, unless the member wants to know about something else. */
+  /**
+   * Takes records for the member. If there are none, it waits, unless the response has to report an acknowledgement or an error.
+   */
   async deliver(): Promise<void> {
     await this.#take()
     const waitMs = Math.min(this.#request.maxWaitMs, this.#call.limits.fetchWaitMsMax)
     if (this.#results.size > 0 || waitMs <= 0 || this.#recordsLeft <= 0) return
-    // Not before the read: a whole pipeline would then read before an unread response can stop its connection.
+    // The next request starts only now. If it started before the read, a whole pipeline would read its records before an unread
+    // response could stop the connection.
     this.#call.passOn()
     await this.#wait(waitMs)
   }
 
-  /** No member learns of a delivery or an acknowledgement that is not durable. */
+  /** Saves the changed partitions, so that no member learns of a delivery or an acknowledgement that is not durable. */
   async save(): Promise<void> {
     const results = [...this.#results.values()]
     await Promise.all(
@@ -125,7 +128,7 @@ class ShareFetch {
         if (result.acknowledged !== undefined) result.acknowledgeFailure = await saved(result.acknowledged)
         if (result.share === undefined) return
         const written = await saved(result.share)
-        // The read and the save take time, too.
+        // The permission is checked again, because the read and the save take time.
         const failure = readRefusal(this.#call, result.share.place) ?? written
         if (failure === none) return
         this.#takeBack(result)
@@ -162,7 +165,7 @@ class ShareFetch {
       if (this.#turn.isOver()) await this.#turn.next()
       if (this.#recordsLeft <= 0 || this.#bytesLeft <= 0 || this.#session.isOver) return
       if (!(await this.#takeFromPartition(partition))) continue
-      // The others come first next time.
+      // The partition moves to the end, so that the others come first next time.
       if (partitions.delete(key)) partitions.set(key, partition)
     }
   }
@@ -275,7 +278,7 @@ class ShareFetch {
         if (isOver) break
         isOffered = false
         await this.#take()
-        // That share makes no more offers. The member asks again.
+        // An outdated share makes no more offers, so the wait ends, and the member asks again.
         if (hosted.some((share) => !share.isCurrent)) break
       }
     } finally {
@@ -293,7 +296,10 @@ class ShareFetch {
   }
 }
 
-/** The batches are in order. The transactions of one producer do not overlap. */
+/**
+ * Returns the offset range of each batch, and whether consumers may see it. The batches must be in order. The transactions of one
+ * producer do not overlap.
+ */
 function storedBatches(
   batches: readonly Uint8Array[],
   aborted: readonly AbortedTransaction[],

@@ -32,7 +32,7 @@ import type { Call, Handler } from './call.ts'
 
 const timeoutMs = 30_000
 const confirmMsMax = 5_000
-/** Members that are still busy can change the state at the same time. */
+/** A change is tried this often, because members that are still busy can change the state at the same time. */
 const attemptsMax = 10
 /** The id of a topic that does not exist. */
 const noTopicId = '0'.repeat(32)
@@ -119,7 +119,7 @@ interface DescribedGroup {
   readonly includesDelivered: boolean
 }
 
-/** A group that has not begun has the offset -1. */
+/** Returns the progress of a group in one partition. Its offset is -1 if the group has not begun there. */
 function describePartition(
   { broker, group, progress, includesDelivered }: DescribedGroup,
   topic: Topic | undefined,
@@ -210,10 +210,10 @@ export const deleteShareGroupOffsets: Handler<
   fail: (_, failure) => ({ throttleTimeMs: 0, ...fieldsOf(failure), responses: [] }),
 }
 
-/** The places of share groups in all topics, for one request that deletes groups. */
+/** The progress of share groups in all topics, for one request that deletes groups. */
 export class SharePlaces {
   readonly #call: Call
-  /** The groups that have any. A request can name very many groups. */
+  /** The groups that have begun in any partition. They are read once, because a request can name very many groups. */
   #groups: Promise<ReadonlySet<string>> | undefined
   #confirmation: Promise<void> | undefined
 
@@ -261,7 +261,7 @@ function partitionsOf(topics: readonly Topic[]): readonly string[] {
   return topics.flatMap((topic) => topic.partitions.map((_, partition) => partitionName(topic, partition)))
 }
 
-/** Saves another state. `state` undefined: the group begins again as if it were new. */
+/** Replaces the saved state of a group in a partition. With `state` undefined, the group begins again as if it were new. */
 async function replace(
   broker: Broker,
   group: string,
@@ -285,7 +285,10 @@ async function replace(
   }
 }
 
-/** An administrator can set the start of a group before its first member joins. */
+/**
+ * Creates the group unless it exists, and returns the failure if that is not possible. So an administrator can set the start of a
+ * group before its first member joins.
+ */
 async function creationFailure({ groups }: Call, groupId: string): Promise<Failure | undefined> {
   const errorCode = await new Promise<number>((resolve) => {
     groups.use(groupId, (coordinators, nowMs) => coordinators.createShareGroup(groupId, nowMs, resolve))

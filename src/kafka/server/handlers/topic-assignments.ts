@@ -3,7 +3,7 @@ import type { Broker } from '../../broker/index.ts'
 import type { CreateTopicsRequestTopic } from '../../codec/index.ts'
 import { type Failure, refusal } from '../requests/index.ts'
 
-/** For a new topic that has assignments. */
+/** Returns why the assignments of a new topic are refused, or undefined. */
 export function newAssignmentProblem(broker: Broker, wanted: CreateTopicsRequestTopic): Failure | undefined {
   const { numPartitions, replicationFactor, assignments } = wanted
   if (numPartitions !== -1 || replicationFactor !== -1)
@@ -17,7 +17,10 @@ export function newAssignmentProblem(broker: Broker, wanted: CreateTopicsRequest
   return assignmentProblem(broker, assignments, assignments.length)
 }
 
-/** For `count` new partitions. `factor` is the number of replicas of those that the topic has. */
+/**
+ * Returns why the assignments of `count` new partitions are refused, or undefined. `factor` is the number of replicas of the
+ * partitions that the topic has.
+ */
 export function assignmentProblem(
   broker: Broker,
   assignments: readonly { readonly brokerIds: readonly number[] }[],
@@ -35,7 +38,7 @@ export function assignmentProblem(
   return undefined
 }
 
-/** For one partition. `able` are the assignable brokers. */
+/** Returns why the brokers of one partition are refused, or undefined. `able` are the brokers that take replicas. */
 export function brokersProblem(
   broker: Broker,
   able: ReadonlySet<number>,

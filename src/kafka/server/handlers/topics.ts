@@ -58,7 +58,7 @@ export const createTopics: Handler<CreateTopicsRequest, CreateTopicsResponse> = 
   }),
 }
 
-/** A client that may create topics in the cluster may create each one. */
+/** Returns why the client may not create the topic. The create permission for the cluster allows every topic. */
 export function creationRefusal(call: Call, name: string): Failure | undefined {
   return forbidden(call, 'create', 'cluster') && forbidden(call, 'create', 'topic', name)
 }
@@ -87,7 +87,7 @@ async function createTopic(
     const topic = await broker.createTopic(created, timeoutOf(request.timeoutMs), call.guard)
     return createdTopic(call, wanted, { partitions, replicas, id: topic.id }, topic.configuration)
   } catch (error) {
-    // The client retries it after a timeout, and then finds the topic.
+    // A retry is harmless: after a timeout, the client finds that the topic exists.
     return failedTopic(name, failureOf(error, true))
   }
 }
@@ -97,7 +97,7 @@ function assignmentsOf(list: CreateTopicsRequestTopic['assignments']): Assignmen
   return entries.length === 0 ? undefined : Object.fromEntries(entries)
 }
 
-/** -1 is the default of the broker. */
+/** Returns the number of partitions of a new topic. -1 in the request means the default of the broker. */
 function partitionCountOf(
   { settings }: Call,
   { numPartitions, assignments }: CreateTopicsRequestTopic,
@@ -181,7 +181,7 @@ export const deleteTopics: Handler<DeleteTopicsRequest, DeleteTopicsResponse> = 
       change: (wanted: NamedTopic) => deleteTopic(call, wanted, timeoutOf(request.timeoutMs)),
       timedOut: deletionResult,
     }
-    // All deletions change the list of deleted topics, so only one of several could succeed.
+    // Topics are deleted one at a time: each deletion changes the list of deleted topics, so concurrent ones would conflict.
     return { throttleTimeMs: 0, responses: await changeEach(call, deletedTopics(request), actions, 1) }
   },
   fail: (request, failure) => ({
@@ -191,7 +191,7 @@ export const deleteTopics: Handler<DeleteTopicsRequest, DeleteTopicsResponse> = 
 }
 
 interface NamedTopic {
-  /** Undefined: only the id counts. */
+  /** The name of the topic. Undefined if the request has only its id. */
   readonly name: string | undefined
   readonly topicId: string
 }
@@ -223,7 +223,7 @@ async function deleteTopic(
     await broker.deleteTopic(name, timeoutMs, call.guard)
     return deletionResult({ name, topicId: topic.id }, none)
   } catch (error) {
-    // A retried deletion can only delete a topic that was created again in between.
+    // A retry counts as harmless: it could only delete too much if the topic was created again in between.
     return deletionResult({ name, topicId: topic.id }, failureOf(error, true))
   }
 }

@@ -127,7 +127,7 @@ function undescribed(transactionalId: string, errorCode: number): DescribeTransa
   }
 }
 
-/** The topics that the client may know. */
+/** Returns the topics of the transaction that the client may describe, with their partitions. */
 function topicsOf(call: Call, { transaction }: TransactionRow): DescribeTransactionsResponseTopic[] {
   const byTopic = new Map<string, number[]>()
   for (const name of transaction?.partitions.keys() ?? []) {

@@ -21,11 +21,11 @@ import { commitProblem, commitResponse } from './group-offsets.ts'
 /** Clients wait for 30 s by default, and retry the request then. */
 const changeTimeoutMs = 20_000
 const idTimeoutMs = 10_000
-/** Characters, as for topics. It limits the time that ListTransactions needs to compare an id with a pattern. */
+/** The limit in characters, as for topics. It bounds the time that ListTransactions needs to compare an id with a pattern. */
 const transactionalIdLengthMax = 249
 /** From these versions on, a producer gets a new epoch with each transaction, and partitions join by themselves (KIP-890). */
 const newEpochVersion = { endTxn: 5, txnOffsetCommit: 5 } as const
-/** Earlier versions know the excluded producer only by INVALID_PRODUCER_EPOCH. */
+/** The first versions with PRODUCER_FENCED. Earlier ones get INVALID_PRODUCER_EPOCH instead. */
 const fencedVersionMin = { initProducerId: 4, addPartitionsToTxn: 2, addOffsetsToTxn: 2, endTxn: 2 } as const
 
 /** Members of both group protocols are checked as in this version of OffsetCommit. Its newer errors get an older code here. */
@@ -35,7 +35,7 @@ function producerOf({ producerId, producerEpoch }: { producerId: number; produce
   return { id: producerId, epoch: producerEpoch }
 }
 
-/** Ids and epochs that no producer has would not fit into a command. */
+/** Whether a producer can have this id and epoch. Other values would not fit into a command. */
 function isProducer({ id, epoch }: ProducerEpoch): boolean {
   return id >= 0 && Number.isSafeInteger(id) && epoch >= 0
 }
@@ -71,7 +71,9 @@ export const initProducerId: Handler<InitProducerIdRequest, InitProducerIdRespon
   fail: (_, { errorCode }) => initResponse(errorCode),
 }
 
-/** Every node gives ids to producers without transactions, so they must not look for the coordinator after an error. */
+/**
+ * Gives an id to a producer without transactions. Every node does that, so its errors must not send the client to a coordinator.
+ */
 async function idempotentProducer({ broker }: Call): Promise<InitProducerIdResponse> {
   try {
     return {
@@ -146,7 +148,7 @@ function partitionsResponse(
   return { throttleTimeMs: 0, resultsByTopic }
 }
 
-/** This only begins the transaction. It learns of the consumer group with TxnOffsetCommit, which has the offsets. */
+/** Only begins the transaction. The transaction learns of the consumer group with TxnOffsetCommit, which has the offsets. */
 export const addOffsetsToTxn: Handler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> = {
   async handle(call, request) {
     const { transactionalId } = request

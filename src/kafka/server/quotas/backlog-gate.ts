@@ -8,11 +8,11 @@ import { settingOf, wordsOf } from '../settings/index.ts'
 const bytesSetting = 'quorate.backlog.bytes'
 const policySetting = 'quorate.backlog.policy'
 const pollMs = 100
-/** The client gets its response before its own timer ends, which is as long as the timeout in the request. */
+/** A producer waits for this share of the timeout in its request, so that it gets its response before its own timer ends. */
 const waitShare = 0.8
 /** Part of the request memory for producers that wait. Further ones get their response at once, so that others can go on. */
 const memoryShare = 1 / 4
-/** With the policy `drop`, a little more is deleted than necessary, so that it is not done for each batch. */
+/** With the policy `drop`, the backlog is cut to this share of its limit, so that not every batch causes a deletion. */
 const keptShare = 0.9
 const dropTimeoutMs = 5_000
 
@@ -37,7 +37,7 @@ export function hasBacklogLimit({ configuration }: Topic): boolean {
 export class BacklogGate {
   #waitingBytes = 0
 
-  /** Resolves when the batch can be appended, or returns why not. For topics with a limit. */
+  /** For a topic with a limit: resolves to undefined when the batch can be appended, or to the reason why it cannot. */
   async admit(
     call: ProduceCall,
     { topic, partition, batch }: Batch,
@@ -51,7 +51,7 @@ export class BacklogGate {
       if (!isFull()) return undefined
       switch (settingOf(topic.configuration, policySetting)) {
         case 'drop':
-          // The last record of a key is not old.
+          // A topic that is only compacted drops nothing: its oldest records may be the only ones of their keys.
           if (!wordsOf(settingOf(topic.configuration, 'cleanup.policy')).includes('delete')) return undefined
           await call.broker.backlogs.drop(topic, partition, limit * keptShare, dropTimeoutMs)
           return undefined
@@ -63,10 +63,10 @@ export class BacklogGate {
             : refusal('requestTimedOut', text)
       }
     } catch (error) {
-      // Without the offsets of all groups, the limit would not hold.
+      // A batch is refused while a coordinator is unknown, because the limit would not hold without the offsets of all groups.
       const isLimited = settingOf(topic.configuration, policySetting) !== 'drop'
       if (isQuorateError(error, 'no-leader') && isLimited) return refusal('requestTimedOut', error.message)
-      // The append tells the client who leads the partition now.
+      // After other errors the batch is admitted: its append then tells the client who leads the partition.
       if (isQuorateError(error)) return undefined
       throw error
     }

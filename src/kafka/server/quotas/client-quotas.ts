@@ -6,7 +6,7 @@ import { type Candidate, candidatesOf, clientsOf } from './quota-entities.ts'
 import { QuotaRates } from './quota-rates.ts'
 
 export interface Quota {
-  /** Per second. */
+  /** The allowed amount per second. */
   readonly rate: number
   /** The name under which its use is counted. */
   readonly sharers: string
@@ -25,7 +25,7 @@ export class ClientQuotas {
     this.#time = time
   }
 
-  /** In bytes. Undefined: there is no limit. The node's own clients are no user's. */
+  /** Returns the quota of a client in bytes, or undefined if there is none. No user quota applies to the node's own clients. */
   byteQuotaOf(
     call: Caller & { readonly clientId: string },
     key: 'producer_byte_rate' | 'consumer_byte_rate',
@@ -35,7 +35,10 @@ export class ClientQuotas {
     return this.#firstOf(candidatesOf(user === memberUser ? undefined : user, call.clientId), key)
   }
 
-  /** Before a connection is accepted. Returns the time after which this address can have a further one, 0 for now. */
+  /**
+   * Counts a new connection against the quota of its address. Returns 0 to accept it, or the time until the address can have
+   * another.
+   */
   connect(remote: string): number {
     const address = clientsOf('ip', ipOf(remote))
     const quota = this.#firstOf(

@@ -29,10 +29,13 @@ const keysOf: ReadonlyMap<string, ReadonlyMap<string, Kind>> = new Map([
   ['ip', new Map<string, Kind>([['connection_creation_rate', 'integer']])],
 ])
 
-/** A quota that can apply to a connection, and the clients with whom it would share that. */
+/** A quota that can apply to a connection, and the clients with whom the connection would share it. */
 export type Candidate = readonly [quota: Clients, sharers: Clients]
 
-/** The first one that is set applies. Source: DefaultQuotaCallback in Kafka's ClientQuotaManager. */
+/**
+ * Returns the quotas that can apply to a client; the first one that is set does. Source: DefaultQuotaCallback in Kafka's
+ * ClientQuotaManager.
+ */
 export function candidatesOf(userName: string | undefined, clientId: string): readonly Candidate[] {
   const client = clientsOf('client-id', clientId)
   const byClient: Candidate[] = [
@@ -123,7 +126,7 @@ export function filterProblem({ components }: DescribeClientQuotasRequest): Fail
     : undefined
 }
 
-/** With `strict`, the entity has no other parts than those of the filter. */
+/** Whether the entity of a quota matches a filter. With `strict`, it must have no other parts than those of the filter. */
 export function isMatch(clients: Clients, { components, strict }: DescribeClientQuotasRequest): boolean {
   const parts = entityOf(clients)
   if (strict && parts.length !== components.length) return false

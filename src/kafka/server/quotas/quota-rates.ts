@@ -3,7 +3,7 @@ const burstMs = 1_000
 const roundingMs = 0.001
 /** A request that is far too large for its quota delays the next one by at most this time. */
 const debtMsMax = 60_000
-/** Then idle clients are evicted. */
+/** Above this number of clients, idle ones are evicted. */
 const clientsMax = 10_000
 
 /**
@@ -25,7 +25,7 @@ export class QuotaRates {
     return Math.max(0, ((nowMs - this.#startMs(client, nowMs)) * rate) / 1_000)
   }
 
-  /** Returns the time that the client has to wait now. */
+  /** Counts a use, and returns the time that the client has to wait after it. */
   use(client: string, amount: number, rate: number, nowMs: number): number {
     const untilMs = this.#startMs(client, nowMs) + (amount * 1_000) / rate
     this.#usedUntilMs.set(client, Math.min(untilMs, nowMs + debtMsMax))
@@ -49,7 +49,7 @@ export class QuotaRates {
   #forget(nowMs: number): void {
     for (const [client, untilMs] of this.#usedUntilMs)
       if (untilMs <= nowMs - burstMs) this.#usedUntilMs.delete(client)
-    // All are in use. The client that was first has its quota again.
+    // If too many are still active, the earliest clients are forgotten too, and so get a fresh quota.
     for (const client of this.#usedUntilMs.keys()) {
       if (this.#usedUntilMs.size <= clientsMax / 2) break
       this.#usedUntilMs.delete(client)

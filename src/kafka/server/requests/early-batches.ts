@@ -1,13 +1,13 @@
 import { sleep, type Time } from '../../../base/io/index.ts'
 
-/** Clients retry a batch sooner than this after a retriable error. */
+/** How long batches wait for an earlier one of their producer. Clients retry a batch sooner than this after a retriable error. */
 const earlierBatchMs = 1_000
 
 /** The batches of one producer for one partition. */
 interface Line {
-  /** Undefined when the wait is over. */
+  /** The batches that wait. Undefined when the wait is over. */
   waiting: { readonly sequence: number; start(isFirst: boolean): void }[] | undefined
-  /** Those without a result. */
+  /** The number of batches that have no result yet. */
   openCount: number
 }
 
@@ -20,12 +20,15 @@ interface Line {
 export class EarlyBatches {
   readonly #lines = new Map<string, Line>()
 
-  /** Whether a batch that skips numbers may only have overtaken those of this line. */
+  /** Whether batches of this line are being retried. A later batch that skips numbers may then only have overtaken them. */
   has(name: string): boolean {
     return this.#lines.has(name)
   }
 
-  /** `append` must give the batch its place in the log before it returns. */
+  /**
+   * Calls `append` when the wait of the line is over, and returns its result. `append` must give the batch its place in the log
+   * before it returns.
+   */
   async retry<Result>(
     time: Time,
     batch: { readonly line: string; readonly sequence: number },

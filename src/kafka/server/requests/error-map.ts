@@ -4,7 +4,7 @@ import { errorCodes } from '../../codec/index.ts'
 /** An error as a Kafka client sees it. */
 export interface Failure {
   readonly errorCode: number
-  /** For the responses that have a field for it. */
+  /** The message, for the responses that have a field for it. */
   readonly text: string | undefined
 }
 
@@ -35,8 +35,8 @@ const unexpected: Mapping = maybeDone('unknownServerError')
  * The Kafka error of each error code.
  *
  * Clients retry a request by themselves after LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER and KAFKA_STORAGE_ERROR, for which
- * they first look for the new leader, and after REQUEST_TIMED_OUT, for which they only pause. So an error that can pass has one
- * of these.
+ * they first look for the new leader, and after REQUEST_TIMED_OUT, for which they only pause. So each temporary error is mapped
+ * to one of these.
  */
 const mappings = {
   'invalid-argument': notDone('invalidRequest'),
@@ -61,7 +61,7 @@ const mappings = {
   conflict: notDone('requestTimedOut'),
   // The leader has too much to do, so another node would not help.
   overloaded: notDone('requestTimedOut'),
-  // Another node leads soon.
+  // This node is stopping, and another one leads soon.
   stopped: notDone('notLeaderOrFollower'),
   // A member whose disk is full hands over its leadership.
   'disk-full': notDone('kafkaStorageError'),

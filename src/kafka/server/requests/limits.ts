@@ -5,7 +5,7 @@
 export interface KafkaLimits {
   /** Largest request. A longer one ends its connection, as in Kafka. */
   readonly requestBytesMax: number
-  /** The same for a client that has to log in before it may write. */
+  /** The largest request of a client that has to log in and has not done so. */
   readonly unauthenticatedRequestBytesMax: number
   /** Requests of one connection without a response. Further ones stay unread. */
   readonly requestCountMax: number
@@ -21,7 +21,7 @@ export interface KafkaLimits {
   readonly fetchWaitMsMax: number
   /**
    * Open connections of all listeners. A further one replaces the one that is idle for the longest time. If all are in use, it is
-   * closed. Below the limit of the network, which only refuses.
+   * closed. It must be below the limit of the network layer, which can only refuse new connections.
    */
   readonly connectionCountMax: number
   /** A connection without any traffic for this long is closed. */

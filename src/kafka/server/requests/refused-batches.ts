@@ -11,7 +11,7 @@ const retriedCodes: readonly number[] = [
   errorCodes.kafkaStorageError,
 ]
 
-/** What held when an append began. */
+/** The state of the partition and of the connection when an append began. */
 export interface AppendStart {
   readonly leaderEpoch: number
   /** See `RefusedBatches.count`. */
@@ -19,7 +19,7 @@ export interface AppendStart {
 }
 
 interface Pipeline {
-  /** Of the last append. */
+  /** The leader epoch of the last append. */
   leaderEpoch: number
   /** The `count` after the last refusal. */
   refusedAt: number
@@ -34,7 +34,7 @@ interface Pipeline {
  * sequence numbers through no fault of its producer, and librdkafka would abort its transaction for the error.
  */
 export class RefusedBatches {
-  /** The refusals so far. */
+  /** The number of refusals so far. */
   count = 0
   readonly #pipelines = new Map<string, Pipeline>()
 

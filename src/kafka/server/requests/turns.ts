@@ -17,7 +17,7 @@ export class Turn {
     this.#untilMs = time.monotonicMs() + schedulerOf(time).kafka.sliceMs
   }
 
-  /** Counts an item. True: await `next` before it is handled. */
+  /** Counts an item, and returns true if the turn is over. The caller must then await `next` before it handles the item. */
   isOver(): boolean {
     return this.#itemsLeft-- <= 0 || this.#time.monotonicMs() >= this.#untilMs
   }
@@ -31,8 +31,8 @@ export class Turn {
 }
 
 /**
- * Like `map`, but other work runs in between. The actions start in the order of the items, at most `parallelMax` are pending at a
- * time, and none starts after one has failed.
+ * Like `Array.map`, but other work runs in between. The actions start in the order of the items, at most `parallelMax` are
+ * pending at a time, and none starts after one has failed.
  */
 export async function mapInTurns<Item, Result>(
   time: Time,
@@ -90,7 +90,7 @@ export async function mapPartitions<Topic, Partition, Result>(
   return results
 }
 
-/** The same for actions that wait. The partitions of all topics wait together. */
+/** Like `mapPartitions`, for asynchronous actions. The partitions of all topics wait together. */
 export async function mapPartitionsInParallel<
   Topic extends { readonly partitions: readonly unknown[] },
   Result,
@@ -122,7 +122,7 @@ export function firstTimes(): (topic: string, partition: number) => boolean {
   }
 }
 
-/** The first item with each key. */
+/** Returns the first item with each key. */
 export async function distinct<Item>(
   time: Time,
   items: readonly Item[],
@@ -133,7 +133,7 @@ export async function distinct<Item>(
   return items.filter((_, i) => isFirst[i])
 }
 
-/** A merge sort. */
+/** Returns the sorted names. It is a merge sort that lets other work run in between. */
 export async function sortInTurns(
   time: Time,
   names: readonly string[],

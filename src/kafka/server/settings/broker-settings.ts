@@ -2,7 +2,7 @@ import { type GroupSetting, long } from './setting-kinds.ts'
 
 /** The settings that Kafka has in the configuration of a broker. Each member has its own, from its flags. */
 export interface BrokerSettings {
-  /** `num.partitions`: of a topic that is created without a number. */
+  /** `num.partitions`: the partitions of a topic that is created without a number. */
   readonly partitionCount: number
   /** `auto.create.topics.enable` */
   readonly createsTopics: boolean

@@ -89,7 +89,10 @@ const shareGroupSettings: readonly (readonly [string, GroupSetting])[] = [
   ],
 ]
 
-/** In alphabetical order. Source of the names `consumer.*`: GroupConfig of Kafka 4.2, whose brokers have narrower limits. */
+/**
+ * All settings of groups, in alphabetical order. Source of the names `consumer.*`: GroupConfig of Kafka 4.2, whose brokers have
+ * narrower limits.
+ */
 export const groupSettings: ReadonlyMap<string, GroupSetting> = new Map<string, GroupSetting>([
   [
     heartbeatInterval,

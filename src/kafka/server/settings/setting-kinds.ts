@@ -16,7 +16,7 @@ export interface GroupSetting {
   readonly check?: (value: string) => string | undefined
   /** A secret. It is never returned, logged or listed. */
   readonly isSensitive: boolean
-  /** For tools that ask for it. */
+  /** The description that DescribeConfigs returns on request. */
   readonly documentation: string
 }
 
@@ -34,7 +34,10 @@ const integerPattern = /^[+-]?\d+$/
 /** The decimal forms of Java's `Double.parseDouble`. */
 const doublePattern = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)[df]?$/i
 
-/** The value as Kafka shows it after it has parsed it. One that cannot be parsed stays wrong. */
+/**
+ * Returns the value as Kafka shows it after parsing it. A value that cannot be parsed stays invalid, for `valueProblem` to
+ * refuse.
+ */
 export function canonicalValue(kind: SettingKind | undefined, value: string): string {
   if (kind === undefined || kind.type === 'string' || value.length > valueLengthMax) return value
   const text = value.trim()
@@ -54,7 +57,7 @@ export function canonicalValue(kind: SettingKind | undefined, value: string): st
   }
 }
 
-/** As `Double.toString` writes it. */
+/** Formats a number as Java's `Double.toString` does. */
 function javaDouble(number: number): string {
   const size = Math.abs(number)
   const isPlain = size === 0 || (size >= 1e-3 && size < 1e7)
@@ -62,7 +65,7 @@ function javaDouble(number: number): string {
   return `${digits}${digits.includes('.') ? '' : '.0'}${isPlain ? '' : `E${Number(exponent)}`}`
 }
 
-/** For a canonical value: why Kafka refuses this value; undefined if it accepts it. The message omits a secret value. */
+/** Returns why Kafka refuses this canonical value, or undefined if it accepts it. The message omits a secret value. */
 export function valueProblem(
   name: string,
   kind: SettingKind,

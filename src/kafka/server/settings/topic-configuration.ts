@@ -20,7 +20,7 @@ export interface TopicSetting {
   readonly defaultValue: string
   /** Name of the default in the configuration of a broker. */
   readonly brokerName: string
-  /** It changes what this server does. Others are stored and shown, so that tools which set them work. */
+  /** The setting changes what this server does. Others are only stored and shown, so that tools which set them work. */
   readonly hasEffect: boolean
 }
 
@@ -31,7 +31,7 @@ function ineffective(kind: SettingKind, defaultValue: string, brokerName: string
   return { kind, defaultValue, brokerName, hasEffect: false }
 }
 
-/** Source: TopicConfig and LogConfig of Kafka 4.x. */
+/** All settings of topics. Source: TopicConfig and LogConfig of Kafka 4.x. */
 export const topicSettings: ReadonlyMap<string, TopicSetting> = new Map([
   [
     'cleanup.policy',
@@ -121,7 +121,7 @@ export function isCompacted({ configuration }: Topic): boolean {
   return settingOf(configuration, 'cleanup.policy').includes('compact')
 }
 
-/** The source of a value: `DescribeConfigs` of Kafka. */
+/** The numbers by which DescribeConfigs says where a value comes from. */
 export const settingSources = {
   topic: 1,
   changedBroker: 2,

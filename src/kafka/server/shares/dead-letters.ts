@@ -25,7 +25,7 @@ export interface DeadLetterOptions {
   readonly time: Time
   readonly logger: Logger
   readonly access?: KafkaAccess | undefined
-  /** Without it, dead letters of compressed records have no content. */
+  /** Decompresses records. Without it, dead letters of compressed records have no content. */
   readonly borrow?: RecordCompression['borrow']
 }
 
@@ -33,7 +33,7 @@ const timeoutMs = 10_000
 const retryMs = 1_000
 /** Bytes that are read for one batch of dead letters. It also ends before the record that would bring it above this size. */
 const readBytesMax = 1024 * 1024
-/** The letter of a larger record has no content, because no batch could hold it with the headers that `letterOf` adds. */
+/** The dead letter of a larger record has no content, because no batch could hold it with the headers that `letterOf` adds. */
 const contentMax = { bytes: storedBatchBytesMax - 64 * 1024, headers: headersMax - 6 }
 /** The lengths in front of a header take at most this much. */
 const headerBytes = 8
@@ -80,10 +80,10 @@ export class DeadLetters {
   /** Returns the offset up to which the records were copied. */
   async #copy({ place, share: { counts } }: HostedShare, dead: DeadRecords): Promise<number> {
     const { broker, time } = this.#options
-    // The record died under a configuration with a topic, which this node may not have heard of.
+    // Records die only under a configuration with a dead-letter topic. If this node knows none, its catalog may be stale.
     if (shareSettings(broker, place).deadLetterTopic === '') await broker.confirmCatalog(timeoutMs)
     const { deadLetterTopic, copiesRecords } = shareSettings(broker, place)
-    // A group that takes its own dead letters would never end.
+    // Nothing is copied into the record's own topic, because a group that reads its own dead letters would never end.
     if (deadLetterTopic === '' || deadLetterTopic === place.topic.name) return dead.end
     await this.#options.access?.lease?.renewed()
     this.#checkOwner(place)
@@ -105,7 +105,10 @@ export class DeadLetters {
     return end
   }
 
-  /** Error: `permission-denied`. The records then stay dead until somebody grants the permission or becomes the owner. */
+  /**
+   * Throws `permission-denied` if the owner may not copy the records. They then stay dead until somebody grants the permission or
+   * becomes the owner.
+   */
   #checkOwner(place: SharePlace): void {
     const { topic, partition, group } = place
     const { broker, access } = this.#options
@@ -191,7 +194,7 @@ function sizeOf({ key, value, headers }: KafkaRecord): number {
   return headers.reduce((sum, each) => sum + headerBytes + each.key.length + (each.value?.length ?? 0), own)
 }
 
-/** Kafka's headers say where the record is, and why nobody gets it any more. */
+/** Returns the dead letter of a record, with Kafka's headers that say where the record is and why it was given up. */
 function letterOf(
   { topic, partition, group }: SharePlace,
   { offset, count, cause }: { offset: number; count: number; cause: DeadRecords['cause'] },

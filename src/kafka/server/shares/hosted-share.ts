@@ -11,7 +11,7 @@ export interface SharePlace {
   readonly group: string
 }
 
-/** Undefined if the topic was deleted. */
+/** Returns the topic, the partition and the group of a saved share, or undefined if the topic was deleted. */
 export function placeOf(broker: Broker, { partition: name, group }: PlacedShare): SharePlace | undefined {
   const [id = '', partition] = name.split('-')
   const topic = broker.topicById(id)
@@ -31,7 +31,7 @@ export class HostedShare {
   readonly place: SharePlace
   readonly share: SharePartition
   readonly #broker: Broker
-  /** Kafka's leader epoch at the beginning. In another one, other leaders may have changed the state. */
+  /** Kafka's leader epoch when the state was read. In another epoch, other leaders may have changed the state. */
   readonly #epoch: number
   #version: number
   #saved: Uint8Array
@@ -39,16 +39,16 @@ export class HostedShare {
   #next: Promise<void> | undefined
   /** Another writer may have changed the saved state. It has to be read again. */
   #isOutdated = false
-  /** Members that wait for a record. They look for one in turn. */
+  /** The wake-up functions of the members that wait for a record. They are called in rotation. */
   readonly #waiting = new Set<() => void>()
   #endWatch: () => void = () => undefined
   usedMs: number
-  /** Since the host has looked at it. */
+  /** Whether the state has changed since the host last saved it and looked for dead records. */
   hasChanged = true
-  /** A dead letter could not be written. Not before this time again. */
+  /** After a dead letter could not be written, the time before which it is not tried again. */
   retryFromMs = 0
 
-  /** `firstOffset` is where a new group begins. Errors: those of `decodeSharePartition`, `not-leader`. */
+  /** Reads the saved state, or begins a new one at `firstOffset`. Errors: those of `decodeSharePartition`, `not-leader`. */
   constructor(broker: Broker, place: SharePlace, firstOffset: number, nowMs: number) {
     const { topic, partition, group } = place
     const { limits } = shareSettings(broker, place)
@@ -65,7 +65,9 @@ export class HostedShare {
     this.usedMs = nowMs
   }
 
-  /** This node leads the partition since the state was read, and nobody else has changed it, such as an administrator. */
+  /**
+   * Whether this node has led the partition since the state was read, and nobody else, such as an administrator, has changed it.
+   */
   get isCurrent(): boolean {
     const { topic, partition, group } = this.place
     if (this.#isOutdated || this.#broker.leaderOf(topic, partition).epoch !== this.#epoch) return false
@@ -75,7 +77,9 @@ export class HostedShare {
     )
   }
 
-  /** The saved state has everything, also how long a record has still to wait. */
+  /**
+   * Whether this object can be dropped without a loss: all delivered records are done, no member waits, and nothing is unsaved.
+   */
   get isIdle(): boolean {
     return this.share.isDone && this.#waiting.size === 0 && !this.hasChanged
   }
@@ -121,13 +125,13 @@ export class HostedShare {
       this.#version = version
       this.#saved = state
     } catch (error) {
-      // After the other errors, nothing was done.
+      // Only after these errors may the saved state differ from the known one. After the others, nothing was written.
       if (isQuorateError(error, 'not-leader', 'outcome-unknown')) this.#isOutdated = true
       throw error
     }
   }
 
-  /** `wake` is called when there may be a record for this member. Returns the function that ends this. */
+  /** Calls `wake` when there may be a record for this member. Returns the function that ends this. */
   onOffer(wake: () => void): () => void {
     const { topic, partition } = this.place
     if (this.#waiting.size === 0)
@@ -139,8 +143,8 @@ export class HostedShare {
   }
 
   /**
-   * There may be a record for a member. Only one member looks, because a thousand idle ones would do the same in vain. A member
-   * that gets records, or has no time to look, offers the rest to the next one.
+   * Wakes one waiting member, because there may be a record. A thousand idle members would all look in vain. A member that gets
+   * records, or has no time to look, offers the rest to the next one.
    */
   offer(): void {
     const [wake] = this.#waiting
@@ -150,13 +154,13 @@ export class HostedShare {
     wake()
   }
 
-  /** There may be records for a member, or dead ones. */
+  /** Notes a change after which there may be records for a member, or dead ones. */
   changed(): void {
     this.hasChanged = true
     this.offer()
   }
 
-  /** This object is no longer used. Waiting fetches have to find the partition again. */
+  /** Wakes all waiting fetches when this object is dropped, so that they look up the partition again. */
   end(): void {
     for (const wake of [...this.#waiting]) wake()
   }

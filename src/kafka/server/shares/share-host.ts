@@ -14,7 +14,7 @@ const confirmTimeoutMs = 10_000
 const sliceSize = 50
 /** Without a member for this long, a partition leaves the memory. */
 const idleMsMax = 60_000
-/** Any client can name a new group, and the cluster keeps its place until somebody deletes it. */
+/** The groups of a partition are limited: any client can name a new one, and its progress is kept until somebody deletes it. */
 const groupsPerPartitionMax = 1_000
 
 interface ShareHostOptions extends DeadLetterOptions {
@@ -44,7 +44,7 @@ export class ShareHost {
     options.broker.shares.onLeading((shares) => void this.#takeOver(shares))
   }
 
-  /** The leader before this node may have left dead letters. They are copied also if no member comes. */
+  /** Loads the shares in which the previous leader has left dead records, so that these are copied even if no member comes. */
   async #takeOver(shares: Iterable<PlacedShare>): Promise<void> {
     const { broker, time, logger } = this.#options
     let visited = 0
@@ -73,11 +73,14 @@ export class ShareHost {
     this.#schedule()
   }
 
-  /** The partition as of now. Errors: `not-leader`; for a new group `invalid-argument`, and those of `Group.propose`. */
+  /**
+   * Returns the up-to-date state of a group in a partition, and creates it for a new group. Errors: `not-leader`; for a new group
+   * `invalid-argument`, and those of `Group.propose`.
+   */
   async open(place: SharePlace): Promise<HostedShare> {
     const { broker, time, budget } = this.#options
     const { topic, partition, group } = place
-    // A node that does not lead says so without the core.
+    // This throws `not-leader` first, so that a node that does not lead can say so while group 0 is unreachable.
     broker.partition(topic, partition)
     // Where a group begins is chosen only once, and the catalog of this node may lack that setting.
     if (this.find(place) === undefined && broker.shares.find(topic, partition, group) === undefined)
@@ -87,7 +90,7 @@ export class ShareHost {
     const known = this.find(place)
     if (known !== undefined) {
       known.refresh(nowMs)
-      // They are lost if the metrics were read before the first save of the group.
+      // The counters are attached again: they are forgotten if the metrics were read before the first save of the group.
       known.share.counts = this.measures.countsOf(place)
       return known
     }
@@ -103,7 +106,8 @@ export class ShareHost {
     const share = new HostedShare(broker, place, firstOffset, nowMs)
     this.#add(share)
     share.refresh(nowMs)
-    // A group that begins at the end must not begin later after a change of the leader.
+    // A new group is saved at once. Otherwise one that begins at the end would begin at a later offset after a change of the
+    // leader.
     try {
       await share.save()
     } catch (error) {
@@ -113,7 +117,7 @@ export class ShareHost {
     return share
   }
 
-  /** Undefined: no member has used it since this node leads the partition. */
+  /** Returns the state in memory, or undefined if there is none or it is outdated. */
   find(place: SharePlace): HostedShare | undefined {
     const share = this.#shares.get(keyOf(place))
     if (share === undefined || share.isCurrent) return share
@@ -121,7 +125,7 @@ export class ShareHost {
     return undefined
   }
 
-  /** The member works on no records any more. */
+  /** Releases all records that the member holds in this partition. */
   #release(place: SharePlace, member: string): void {
     const share = this.find(place)
     if (share === undefined) return
@@ -129,7 +133,7 @@ export class ShareHost {
     share.changed()
   }
 
-  /** A save for which no member waits. */
+  /** Saves in the background; no member waits for it. */
   #save(share: HostedShare): void {
     share.save().catch((error: unknown) => {
       if (!isQuorateError(error)) throw error
@@ -149,7 +153,7 @@ export class ShareHost {
     share.end()
   }
 
-  /** Ends locks, and does what follows from changes. */
+  /** Ends expired locks. After a change, copies dead records and saves the state. */
   #look(share: HostedShare, nowMs: number): void {
     if (share.share.dueMs <= nowMs) {
       share.share.tick(nowMs)

@@ -28,13 +28,15 @@ export interface ShareWork {
 export interface MeasuredShares {
   readonly lags: readonly ShareLag[]
   readonly work: readonly ShareWork[]
-  /** Of all groups, also of those that `work` no longer has. */
+  /** The sum over all groups, including those that `work` no longer has. */
   readonly total: Readonly<ShareCounts>
 }
 
-/** More than that are counted only if somebody creates groups and deletes them again, and nobody reads the metrics. */
+/**
+ * The limit for the counted pairs of group and topic. It is reached only if groups come and go while nobody reads the metrics.
+ */
 const countedMax = 10_000
-/** Other work of the event loop runs after this many partitions of groups. Each can have thousands of records in hand. */
+/** Other work of the event loop runs after this many partitions of groups. Each can have thousands of open records. */
 const sliceSize = 50
 
 /** Measures the share groups in the partitions that this node leads. */
@@ -52,7 +54,7 @@ export class ShareMeasures {
     this.#find = find
   }
 
-  /** They count on while members come and go. */
+  /** Returns the counters of a group for a topic. They outlive its members. */
   countsOf(place: SharePlace): ShareCounts {
     const key = keyOf(place)
     const known = this.#work.get(key)
@@ -64,7 +66,7 @@ export class ShareMeasures {
     return counts
   }
 
-  /** Forgets the counts of groups that were deleted, and of partitions that another node leads. */
+  /** Returns the measures, and forgets the counts of groups that were deleted and of partitions that another node leads. */
   async read(): Promise<MeasuredShares> {
     const { broker, time } = this.#options
     const lags: ShareLag[] = []
@@ -89,7 +91,9 @@ export class ShareMeasures {
     this.#work.delete(key)
   }
 
-  /** Undefined if this node cannot read the state: a later release has written it, or the node is stopping. */
+  /**
+   * Returns the lag, or undefined if this node cannot read the state: a later release has written it, or the node is stopping.
+   */
   #lagOf(place: SharePlace, state: Uint8Array): ShareLag | undefined {
     const { broker } = this.#options
     const { topic, partition, group } = place

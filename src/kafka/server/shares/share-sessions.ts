@@ -25,15 +25,15 @@ export interface ShareSession {
   readonly member: string
   /** The partitions that the member fetches. The ones that gave records last are at the end. */
   readonly partitions: Map<string, SessionPartition>
-  /** Each takes back records that were chosen for the member, and whose response still waits for a save. */
+  /** One function for each response that still waits for a save. It takes back the records that were chosen for that response. */
   readonly unsent: Set<() => void>
   /** The epoch of the next request. */
   epoch: number
-  /** The connection has ended, or the member. */
+  /** The session has ended: its connection has closed, or its member has left. */
   isOver: boolean
   /** Address of the client. */
   remote: string
-  /** No longer looks whether the connection ends. */
+  /** Stops watching for the end of the session's connection. */
   leaveConnection(): void
 }
 
@@ -42,7 +42,7 @@ const last = -1
 const epochMax = 0x7fff_ffff
 /** group.share.max.share.sessions of Kafka. */
 const sessionsMax = 2_000
-/** Each request of a session looks at all of its partitions. */
+/** The partitions of a session are limited, because each of its requests looks at all of them. */
 const partitionsMax = 50_000
 const partitionBytes = 200
 /** The memory limit for the partitions of all sessions. */
@@ -124,7 +124,7 @@ export class ShareSessions {
     session.isOver = true
     session.leaveConnection()
     this.#sessions.delete(keyOf(session))
-    // They must not count as delivered. On a slow node, they would reach their limit before any member has seen them.
+    // Unsent records must not count as delivered. On a slow node, they would reach their limit before any member has seen them.
     for (const takeBack of session.unsent) takeBack()
     this.#ended(session)
   }
@@ -161,7 +161,7 @@ export function nameOf({ topicId, partition }: SessionPartition): string {
   return `${topicId}-${partition}`
 }
 
-/** Both are arbitrary strings, so a separator alone would not tell them apart. */
+/** The key begins with a length, because both names are arbitrary strings that a separator alone would not tell apart. */
 function keyOf({ group, member }: Pick<ShareSession, 'group' | 'member'>): string {
   return `${member.length} ${member} ${group}`
 }

@@ -6,20 +6,20 @@ import type { SessionPartition } from './share-sessions.ts'
 /** The configuration of a share group. */
 export interface ShareSettings {
   readonly limits: ShareLimits
-  /** The start of a new group in a partition. */
+  /** A new group begins at the end of a partition, and not at its start. */
   readonly beginsAtEnd: boolean
   /** Its members get no records of open and aborted transactions. */
   readonly isCommittedOnly: boolean
-  /** The dead-letter topic. Empty: they are not copied. */
+  /** The name of the dead-letter topic. Empty: abandoned records are not copied. */
   readonly deadLetterTopic: string
   /** Dead letters have the content of the record, and not only its place. */
   readonly copiesRecords: boolean
 }
 
-/** A configuration that was read before. A change replaces its object. */
+/** Caches the parsed settings of each configuration. A change of a configuration replaces its object. */
 const known = new WeakMap<Configuration, ShareSettings>()
 
-/** Those that the leader of the partition follows. */
+/** Returns the settings that the leader of the partition follows. */
 export function shareSettings(
   broker: Broker,
   { topic, partition, group }: { readonly topic: Topic; readonly partition: number; readonly group: string },
@@ -27,12 +27,12 @@ export function shareSettings(
   return settingsOf(broker.shareConfiguration(topic, partition, group))
 }
 
-/** As far as this node's catalog knows them. No record is delivered or given up by these. */
+/** Returns the limits as this node's catalog has them, which may be stale. They must not decide about deliveries. */
 export function hintedShareLimits(broker: Broker, group: string): ShareLimits {
   return settingsOf(broker.groupConfiguration(group)).limits
 }
 
-/** For the response about these partitions: the time for which their leader locks records. A member plans its renewals by it. */
+/** Returns the shortest lock time in these partitions, for a response. A member plans its renewals by it. */
 export function lockMsIn(broker: Broker, group: string, partitions: Iterable<SessionPartition>): number {
   let least = Number.POSITIVE_INFINITY
   for (const { topicId, partition } of partitions) {
