@@ -12,7 +12,7 @@ export class AbortedTransactions {
     this.#waiting = [...transactions].sort((left, right) => left.firstOffset - right.firstOffset)
   }
 
-  /** Must be called for all batches in their order. Markers are hidden, too. */
+  /** Whether consumers must not see this batch, which is true for markers, too. Call it for all batches in their order. */
   hides(batch: Uint8Array): boolean {
     const { lastOffset, isControl, isTransactional, producerId } = readBatchHeader(batch)
     while (this.#waiting[0] !== undefined && this.#waiting[0].firstOffset <= lastOffset)

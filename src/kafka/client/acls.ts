@@ -53,7 +53,7 @@ function numbersOf({ permission, user, host, operation, resource, isPrefix }: Ac
   }
 }
 
-/** The rules that have names here: Kafka can have others. */
+/** Returns all rules whose resource, operation and permission `aclNumbers` knows. Kafka can have others. */
 export async function accessRules(client: KafkaClient): Promise<readonly AccessRule[]> {
   const { any: every } = aclNumbers
   const nothing = { resourceNameFilter: undefined, principalFilter: undefined, hostFilter: undefined }

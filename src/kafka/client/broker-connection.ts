@@ -19,11 +19,14 @@ export interface ConnectionOptions {
   readonly network: Network
   readonly time: Time
   readonly clientId: string
-  /** Called for each connection. Undefined: the client does not authenticate. */
+  /** Returns the login for a new connection, or undefined if the client does not authenticate. */
   login?(): ClientLogin | undefined
 }
 
-/** A Fetch response may exceed what was asked for by one batch, and a batch has at most 100 MiB in any configuration seen. */
+/**
+ * The largest response. A Fetch response may exceed what was asked for by one batch, and a batch has at most 100 MiB in any
+ * configuration seen.
+ */
 const responseBytesMax = 256 * 1024 * 1024
 const sizeBytes = 4
 /** A login is renewed after this share of its lifetime. */
@@ -52,7 +55,7 @@ interface VersionRange {
 interface Renewal {
   readonly login: ClientLogin
   readonly dueMs: number
-  /** Resolves with the next one. */
+  /** The new login while it is under way. It resolves with the following renewal. */
   running?: Promise<Renewal | undefined>
 }
 
@@ -63,7 +66,7 @@ interface Waiting {
 }
 
 /**
- * A connection to one server. Requests are sent at once, and responds arrive in the same order. After any error on the wire the
+ * A connection to one server. Requests are sent at once, and responses arrive in the same order. After any error on the wire the
  * connection is closed, and all requests that wait get that error.
  */
 export class BrokerConnection {
@@ -81,7 +84,10 @@ export class BrokerConnection {
   #closed: QuorateError | undefined
   #renewal: Renewal | undefined
 
-  /** Errors: `connect-failed`, `auth-failed`, `frame-malformed` if it is no Kafka server. */
+  /**
+   * Connects, learns the versions of the server, and logs in. Errors: `connect-failed`, `auth-failed`, `frame-malformed` if it is
+   * no Kafka server.
+   */
   static async open(
     options: ConnectionOptions,
     address: Address,
@@ -115,7 +121,10 @@ export class BrokerConnection {
     return this.#closed === undefined
   }
 
-  /** Errors: `unimplemented` if the server does not know the request, `timeout`, `connection-lost`, `frame-malformed`. */
+  /**
+   * Sends a request, and resolves with its response. Errors: `unimplemented` if the server does not know the request, `timeout`,
+   * `connection-lost`, `frame-malformed`.
+   */
   async call<Request, Response>(
     call: KafkaCall<Request, Response>,
     request: Request,
@@ -124,7 +133,7 @@ export class BrokerConnection {
     const renewal = this.#renewal
     if (renewal !== undefined && renewal.dueMs <= this.#options.time.monotonicMs()) {
       renewal.running ??= this.#renew(renewal.login, timeoutMs)
-      // Only the calls that have waited replace it, so that no later one overtakes them.
+      // `#renewal` is replaced only after the wait, by the waiting calls themselves, so that no later call overtakes them.
       this.#renewal = await renewal.running
     }
     return await this.#send(call, this.#versionOf(call), request, timeoutMs)
@@ -145,7 +154,7 @@ export class BrokerConnection {
     return version
   }
 
-  /** Errors: `auth-failed`, those of `call`. */
+  /** Logs in, and returns when to do it again; undefined if never. Errors: `auth-failed`, those of `call`. */
   async #logIn(login: ClientLogin, timeoutMs: number): Promise<Renewal | undefined> {
     const send: BrokerConnection['call'] = async (call, request) =>
       await this.#send(call, this.#versionOf(call), request, timeoutMs)
@@ -154,7 +163,7 @@ export class BrokerConnection {
     return login.isRenewed === true && lifeMs > 0 ? { login, dueMs } : undefined
   }
 
-  /** A failure closes the connection. If its cause remains, the login of the next connection reports it. */
+  /** Logs in again. A failure closes the connection. If its cause remains, the login of the next connection reports it. */
   async #renew(login: ClientLogin, timeoutMs: number): Promise<Renewal | undefined> {
     try {
       return await this.#logIn(login, timeoutMs)
@@ -219,7 +228,7 @@ export class BrokerConnection {
     }
   }
 
-  /** The first field of every response is the number of its request. */
+  /** Passes a response to its request, which its first field, the correlation id, names. */
   #onResponse(response: Uint8Array): void {
     const correlationId = new DataView(response.buffer, response.byteOffset).getInt32(0)
     const waiting = this.#waiting.get(correlationId)

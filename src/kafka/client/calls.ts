@@ -226,7 +226,10 @@ interface Calls {
   readonly alterShareGroupOffsets: KafkaCall<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>
 }
 
-/** The requests that this client sends. Later versions name topics by id, or have one request for several groups. */
+/**
+ * The requests that this client sends. Some are limited to a version, because later ones name topics by id, or have one request
+ * for several groups.
+ */
 export const calls: Calls = {
   describeAcls: call(apiKeys.describeAcls, writeDescribeAclsRequest, readDescribeAclsResponse),
   deleteAcls: call(apiKeys.deleteAcls, writeDeleteAclsRequest, readDeleteAclsResponse),

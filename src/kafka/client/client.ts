@@ -24,22 +24,34 @@ export interface TopicPartition {
 /** What a client shares with its forks. */
 interface Knowledge {
   readonly topics: KnownTopics
-  /** By node id, also of brokers that a later report has left out. The one that was named last is last. */
+  /**
+   * The addresses of brokers by node id, including those that a later report has left out. The most recently reported one is
+   * last.
+   */
   readonly addresses: Map<number, Address>
 }
 
 const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000 }
 /** A server that does not respond for this long is left, and another one is asked. */
 const responseMsMax = 10_000
-/** Servers that demand a login close the connections of other clients silently. A restart can look like that, too. */
+/**
+ * After this many connections were closed before any response, the client concludes that a login is required. Servers that demand
+ * one close the connections of other clients silently, but a restart can look like that, too.
+ */
 const refusedMax = 3
 /** A survey asks this many brokers at once, and waits this long for the silent ones among them. */
 const survey = { brokersMax: 5, waitMs: 500 } as const
 
-/** A request with an unknown outcome must not be retried: the second response would mislead. */
+/**
+ * The errors after which a request was certainly not done. `retryRefused` retries only these: after an unknown outcome, the
+ * second response would mislead.
+ */
 const refusedCodes = ['not-leader', 'no-leader', 'overloaded'] as const
 
-/** Servers may respond late to these, and responses keep the order of their requests. So they have connections of their own. */
+/**
+ * The APIs that get connections of their own, by key. Servers may respond late to them, and responses keep the order of their
+ * requests.
+ */
 const lanes: ReadonlyMap<number, string> = new Map([
   [apiKeys.fetch, 'fetch'],
   [apiKeys.joinGroup, 'join'],
@@ -53,11 +65,11 @@ export class KafkaClient {
   readonly #options: KafkaClientOptions
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   #known: Knowledge = { topics: new KnownTopics(), addresses: new Map() }
-  /** Those of the last report, by node id. Empty before the first one. */
+  /** The brokers of the last report, by node id. Empty before the first report. */
   #brokers: ReadonlyMap<number, Address> = new Map()
   /** Topics whose leaders are probably still the same. */
   readonly #topics = new Map<string, ClusterTopic>()
-  /** It is asked first, because another one may not respond at all. */
+  /** The server that responded last. It is asked first, because another one may not respond at all. */
   #lastResponder: Address | undefined
   /** Servers whose last call failed are asked last: to wait for one that is cut off takes seconds. */
   readonly #failed = new Set<string>()
@@ -66,7 +78,7 @@ export class KafkaClient {
   #isFinding = false
   #surveyedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
-  /** Connections that servers closed before their first response. */
+  /** The number of connections that servers closed before their first response. */
   #refusedCount = 0
   #isServed = false
 
@@ -97,7 +109,7 @@ export class KafkaClient {
     return forked
   }
 
-  /** All calls that wait fail with `stopped`. */
+  /** Closes all connections. All calls that wait fail with `stopped`. */
   close(): void {
     this.#isClosed = true
     for (const connection of this.#connections.values()) {
@@ -123,7 +135,8 @@ export class KafkaClient {
       const needsVote =
         asked === 'several' || views.some(([name, view]) => known.needsVote(name, view, nowMs))
       const surveyed = needsVote ? await this.#survey(names) : []
-      // A broker that is cut off responds for ever, and knows no leaders. Usually there is only an election, so nobody waits.
+      // A known topic is stale or lacks leaders. A broker that is cut off would report that for ever, so a better one is sought.
+      // Usually it is only an election, so this call does not wait for the search.
       const isSuspect = views.some(
         ([name, view]) => known.idOf(name) !== undefined && !this.#isUseful(name, view),
       )
@@ -140,7 +153,7 @@ export class KafkaClient {
     return this.#known.topics.idOf(name)
   }
 
-  /** The topic with this id is certainly deleted, whatever a broker still says. */
+  /** Notes that the topic with this id is certainly deleted, whatever a broker still says. */
   retireTopic(name: string, id: string | undefined): void {
     this.#known.topics.retire(name, id)
     this.#topics.delete(name)
@@ -191,7 +204,7 @@ export class KafkaClient {
     timer.cancel()
     const gapsOf = ({ topics }: BrokerReport): number =>
       [...topics].filter(([name, view]) => !this.#isUseful(name, view)).length
-    // A broker that is cut off lists all others, but they leave it out.
+    // Brokers that more reports list are preferred: one that is cut off lists all others, but they leave it out.
     const listed = reports.flatMap(({ brokers }) => [...brokers.values()].map(nameOf))
     const mentionsOf = (address: Address): number => listed.filter((name) => name === nameOf(address)).length
     const ranked = reports.toSorted(
@@ -234,14 +247,17 @@ export class KafkaClient {
     return nodeId
   }
 
-  /** Asks the coordinator of a consumer group, and again while there is none. `ask` throws if it is no longer that. */
+  /**
+   * Calls `ask` with the coordinator of a consumer group, and retries while there is none. `ask` must throw if that broker is no
+   * longer the coordinator.
+   */
   atCoordinator<Response>(group: string, ask: (broker: number) => Promise<Response>): Promise<Response> {
     return this.retry(async () => await ask(await this.coordinator(group)))
   }
 
   /**
-   * Asks the leaders of these partitions, and again while they change. `ask` gets the partitions of one leader and returns their
-   * responses, or their errors, in the same order. So does this method.
+   * Asks the leaders of these partitions, and again while they change. `ask` gets the partitions of one leader, and returns their
+   * responses or errors in the same order. The result has the responses in the order of `items`.
    */
   async atLeaders<Item extends TopicPartition, Response>(
     items: readonly Item[],
@@ -268,7 +284,7 @@ export class KafkaClient {
     return items.map((item) => responses.get(item) as Response)
   }
 
-  /** The next request to a leader asks for the leaders first. */
+  /** Drops the cached leaders, so that the next request to a leader looks them up first. */
   forgetLeaders(): void {
     this.#topics.clear()
   }
@@ -279,7 +295,7 @@ export class KafkaClient {
   ): Promise<ReadonlyMap<number | undefined, readonly Item[]>> {
     const names = new Set(items.map(({ topic }) => topic))
     const cached = [...names].flatMap((name) => this.#topics.get(name) ?? [])
-    // The cache loses a topic when one of its partitions has no leader.
+    // A topic with a partition that has no leader is dropped from the cache below, so it is looked up again here.
     const found = cached.length === names.size ? cached : await this.topics([...names])
     let known = byName(found)
     if (items.some(({ topic, partition }) => known.get(topic)?.partitions[partition] === undefined))

@@ -11,14 +11,14 @@ import { KafkaReader, KafkaWriter } from '../codec/index.ts'
 import type { TopicPartition } from './client.ts'
 import { byTopic } from './topics.ts'
 
-/** The size of a frame, before its first byte. */
+/** The bytes in front of a frame that hold its size. */
 const framePrefixBytes = 4
 
 export function writeSubscription(topics: readonly string[], userData?: Uint8Array): Uint8Array {
   return written((writer) => writer.array(topics, (_, topic) => writer.string(topic)), userData)
 }
 
-/** What the member tells its assignor. */
+/** Returns the user data in a subscription, which a member sends to its assignor. */
 export function readUserData(subscription: Uint8Array): Uint8Array {
   let userData = emptyBytes
   readKnown(subscription, (reader) => {
@@ -58,7 +58,7 @@ export function readAssignment(bytes: Uint8Array): readonly TopicPartition[] {
   return partitions
 }
 
-/** What the assignor tells the member. */
+/** Returns the user data in an assignment, which the assignor sends to a member. */
 export function readAssignedUserData(assignment: Uint8Array): Uint8Array {
   let userData = emptyBytes
   readKnown(assignment, (reader) => {
@@ -71,7 +71,10 @@ export function readAssignedUserData(assignment: Uint8Array): Uint8Array {
   return userData
 }
 
-/** Members may use a format of their own, for example those of Kafka Connect. Then nothing is known about it. */
+/**
+ * Calls `read` after the version, and ignores malformed bytes: members may use a format of their own, as those of Kafka Connect
+ * do.
+ */
 function readKnown(bytes: Uint8Array, read: (reader: KafkaReader) => void): void {
   const reader = new KafkaReader(bytes)
   try {

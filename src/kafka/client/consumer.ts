@@ -15,11 +15,13 @@ export interface ConsumerOptions
   extends MemberOptions,
     Pick<ReadOptions, 'decompress' | 'prefetchBytes' | 'isUncommittedRead'> {
   readonly topics: readonly string[]
-  /** Undefined: the consumer reads alone, and commits nothing. */
+  /** The consumer group. Undefined: the consumer reads alone, and commits nothing. */
   readonly group: string | undefined
   /** Without a group: the only partition to read. */
   readonly partition?: number | undefined
-  /** For partitions without a committed offset. Those that are added while the consumer runs begin at their start. */
+  /**
+   * Where to begin in partitions without a committed offset. Those that are added while the consumer runs begin at their start.
+   */
   readonly start: Start
   /** Called for a failure that has lasted for the timeout of the client. The consumer keeps trying, unless this throws. */
   stalled(error: QuorateError): void
@@ -32,16 +34,19 @@ export interface Gap extends Position {
   /** `truncated`: the partition has lost records that were read already, so it is read again from its start. */
   readonly reason: 'deleted' | 'truncated' | 'unreadable'
   readonly nextOffset: number
-  /** Says all this in a sentence. */
+  /** A sentence that describes the gap, for people. */
   readonly message: string
 }
 
 export type ConsumerEvent =
-  /** The consumer has these partitions, none of them paused, until `revoked`. */
+  /** The consumer has these partitions until `revoked`. At first, none of them is paused. */
   | { readonly kind: 'assigned'; readonly positions: readonly Position[] }
   /** One batch of one partition. */
   | { readonly kind: 'records'; readonly records: readonly ReceivedRecord[] }
-  /** All records before these positions were returned. Also comes while there are none, and passes transaction markers. */
+  /**
+   * All records before these positions were returned. The event also comes while there are no records, and the positions move
+   * past transaction markers.
+   */
   | { readonly kind: 'fetched'; readonly positions: readonly Position[] }
   | { readonly kind: 'skipped'; readonly gap: Gap }
   /** The last chance to finish and commit records: the group waits until the caller asks for the next event. */
@@ -53,7 +58,7 @@ interface Assignment {
   readonly progress: Progress
   /** No more records are returned. */
   isOver: boolean
-  /** It has had its last commit. */
+  /** The assignment has had its last commit. */
   isGivenUp: boolean
 }
 
@@ -67,14 +72,14 @@ const unknownTopicMsMax = 3_000
 const closeMsMax = 5_000
 
 /**
- * Reads topics, alone or as a member of a group, through all failures that can pass. The caller says with `finish` how far it has
- * come. Only that is committed, every second and before partitions are given up, and the next assignment continues there.
+ * Reads topics, alone or as a member of a group, and survives all temporary failures. The caller says with `finish` how far it
+ * has come. Only that is committed, every second and before partitions are given up, and the next assignment continues there.
  */
 export class Consumer {
   readonly #client: KafkaClient
   readonly #options: ConsumerOptions
   readonly #member: GroupMember | undefined
-  /** As they were at the start. */
+  /** The topics as they were when the consumer started. */
   #topics: readonly ClusterTopic[] = []
   #assignment: Assignment | undefined
   readonly #timers = new Set<Timer>()
@@ -86,7 +91,7 @@ export class Consumer {
   /** When a server last began to say that a topic or partition does not exist. */
   #unknownSinceMs = Number.NEGATIVE_INFINITY
 
-  /** It opens connections of its own to the cluster of `client`. */
+  /** The consumer opens connections of its own to the cluster of `client`. */
   constructor(client: KafkaClient, options: ConsumerOptions) {
     const { group, topics } = options
     this.#client = client.fork()
@@ -100,8 +105,9 @@ export class Consumer {
   }
 
   /**
-   * Ends after `stop`, and closes the consumer however it ends. Errors: `topic-not-found`, `permission-denied`, `auth-failed`,
-   * `data-damaged`; at the start also `offset-out-of-range`, and those of a cluster that cannot be reached.
+   * Yields the events of the consumer until `stop`, and closes the consumer however it ends. Errors: `topic-not-found`,
+   * `permission-denied`, `auth-failed`, `data-damaged`; at the start also `offset-out-of-range`, and those of a cluster that
+   * cannot be reached.
    */
   async *events(): AsyncGenerator<ConsumerEvent, void, undefined> {
     try {
@@ -124,12 +130,12 @@ export class Consumer {
     }
   }
 
-  /** The caller has finished with all records of the partition before this offset. */
+  /** Notes that the caller has finished with all records of the partition before this offset. */
   finish(position: Position): void {
     this.#assigned().progress.finish(position)
   }
 
-  /** The next records of the partition begin here. What is finished stays as it is. */
+  /** Makes the next records of the partition begin at this offset. What is finished stays as it is. */
   seek(position: Position): void {
     this.#assigned().reader.seek(position)
   }
@@ -163,7 +169,7 @@ export class Consumer {
       .finally(() => this.#endIfExpired(assignment))
   }
 
-  /** `events` ends after `revoked`. */
+  /** Makes `events` end after a last `revoked`. */
   stop(): void {
     this.#isStopped = true
     this.#interrupt?.()
@@ -188,7 +194,7 @@ export class Consumer {
     } catch (error) {
       if (this.#failure === undefined) throw error
     } finally {
-      // Otherwise the others wait for the end of its session.
+      // The member leaves in any case. Otherwise the others would wait for the end of its session.
       await Promise.race([this.#member?.leave(), late.promise]).catch(() => undefined)
       timer.cancel()
       this.#client.close()
@@ -246,7 +252,8 @@ export class Consumer {
     const topicIds = new Map(this.#topics.map(({ name, id }) => [name, id]))
     const reader = new RecordReader(this.#client, progress.positions, { ...this.#options, topicIds })
     const assignment = { generation, reader, progress, isOver: false, isGivenUp: false }
-    // The next owner must not look for "the end" again, and leave out what has arrived in between.
+    // The first positions are committed at once. Otherwise the next owner would look for "the end" again, and miss what has
+    // arrived in between.
     if (generation !== undefined) await progress.commit((all) => this.#store(this.#offsets(assignment, all)))
     this.#assignment = assignment
     if (this.#isStopped) end(assignment)
@@ -262,7 +269,10 @@ export class Consumer {
     )
   }
 
-  /** As the leader of a group, kafkajs divides its own topics among all members. */
+  /**
+   * Returns the assigned partitions of the topics that this consumer reads. It may get others, because kafkajs, as the leader of
+   * a group, divides its own topics among all members.
+   */
   #wanted({ partitions }: Generation): readonly TopicPartition[] {
     const { group, topics, warn } = this.#options
     const other = partitions.find(({ topic }) => !topics.includes(topic))
@@ -271,7 +281,7 @@ export class Consumer {
     return partitions.filter(({ topic }) => topics.includes(topic))
   }
 
-  /** Ends with the assignment, or after a failure that can pass. */
+  /** Yields the events of an assignment until that is over, or until a temporary failure. */
   async *#read(assignment: Assignment): AsyncGenerator<ConsumerEvent, void, undefined> {
     const { reader } = assignment
     try {
@@ -292,7 +302,7 @@ export class Consumer {
     }
   }
 
-  /** Undefined: there is none after all. */
+  /** Returns the records that must be skipped after this event, or undefined if there are none after all. */
   async #gapAt(event: Extract<ReadEvent, { position: Position }>): Promise<Gap | undefined> {
     const { position, error } = event
     const { topic, partition, offset } = position
@@ -315,7 +325,7 @@ export class Consumer {
     return { ...position, reason: 'truncated', nextOffset: first, message }
   }
 
-  /** New partitions end the assignment. */
+  /** Ends the assignment if there are new partitions, and the consumer if a topic was replaced. */
   async #watch(): Promise<void> {
     const assignment = this.#assignment
     const topics = await this.#client.topics(this.#options.topics)
@@ -364,7 +374,10 @@ export class Consumer {
     return await Promise.race([work(), stopped.promise])
   }
 
-  /** Resolves when it is time for another attempt. Throws an error that will not pass. Each request may be repeated. */
+  /**
+   * Resolves when it is time for another attempt, or throws an error that is not temporary. An unknown outcome counts as
+   * temporary, because every request of a consumer may be repeated.
+   */
   async #recover(error: unknown): Promise<void> {
     if (this.#isStopped) return
     const { time } = this.#client
@@ -384,7 +397,10 @@ export class Consumer {
     await sleep(time, retryMs)
   }
 
-  /** Otherwise only one broker lags, such as the coordinator. False while the brokers cannot be asked. */
+  /**
+   * Whether several brokers confirm that a topic or partition is gone. If not, only one broker lags, such as the coordinator.
+   * False while the brokers cannot be asked.
+   */
   async #hasLostTopic(): Promise<boolean> {
     const { topics: names, partition = 0 } = this.#options
     try {

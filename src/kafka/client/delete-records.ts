@@ -44,7 +44,7 @@ export async function deleteRecords(client: KafkaClient, deletions: readonly Del
   throw new QuorateError('topic-not-found', `the topic ${replaced.topic} was deleted and created again`)
 }
 
-/** Deletes nothing. Error `permission-denied` unless the user may delete the records of these topics. */
+/** Checks that the user may delete the records of these topics, and deletes nothing. Error: `permission-denied`. */
 export function checkDeletion(client: KafkaClient, topics: readonly string[]): Promise<void> {
   return deleteRecords(
     client,

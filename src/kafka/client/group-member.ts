@@ -19,7 +19,7 @@ import { check, isRetriableError } from './refusals.ts'
 /** The assignment of a member until the next rebalance. */
 export interface Generation extends Committer {
   readonly partitions: readonly TopicPartition[]
-  /** From an `OwnAssignor`. It may be empty. */
+  /** What an `OwnAssignor` has sent to this member. It may be empty. */
   readonly userData: Uint8Array
   /** Resolves when the member has to join again. Until it does, it stays in the group and can commit, unless it was removed. */
   readonly ended: Promise<void>
@@ -34,7 +34,7 @@ export interface MemberOptions {
   readonly rebalanceMs?: number | undefined
   /** The member learns of a rebalance within this time. Default: a fifth of the session, and at most 2,000. */
   readonly heartbeatMs?: number | undefined
-  /** Default: the usual ones of consumers. */
+  /** A custom assignor. Default: the usual ones of consumers. */
   readonly assignor?: OwnAssignor | undefined
 }
 
@@ -43,10 +43,10 @@ export interface Assignment {
   readonly userData?: Uint8Array
 }
 
-/** The only assignor of a group. The coordinator refuses members that have another. */
+/** A custom assignor, which is then the only one of its group. The coordinator refuses members that have another. */
 export interface OwnAssignor {
   readonly name: string
-  /** What this member tells the one that assigns. Called for each join. */
+  /** Returns what this member tells the member that assigns. It is called for each join. */
   userData(): Uint8Array
   /** Gets the user data of each member, and returns the partitions of each. */
   assign(members: ReadonlyMap<string, Uint8Array>): ReadonlyMap<string, Assignment>
@@ -75,7 +75,7 @@ export class GroupMember {
   readonly #rebalanceMs: number
   readonly #heartbeatMs: number
   readonly #assignor: OwnAssignor | undefined
-  /** The coordinator chooses it. */
+  /** The id that the coordinator has given this member. Empty before that. */
   #memberId = ''
   #stopHeartbeats: (() => void) | undefined
   #hasLeft = false
@@ -103,7 +103,7 @@ export class GroupMember {
     }
   }
 
-  /** The others get its partitions at once. */
+  /** Leaves the group, so that the other members get the partitions at once. */
   async leave(): Promise<void> {
     this.#hasLeft = true
     this.#stopHeartbeats?.()
@@ -124,7 +124,7 @@ export class GroupMember {
     throw new QuorateError('overloaded', `group ${this.#group} changes all the time`)
   }
 
-  /** Undefined: again. */
+  /** Sends JoinGroup. Returns undefined if the member has to join again. */
   async #askToJoin(broker: number): Promise<JoinGroupResponse | undefined> {
     const own = this.#assignor
     const metadata = writeSubscription(this.#topics, own?.userData())
@@ -155,7 +155,7 @@ export class GroupMember {
     return joined
   }
 
-  /** Undefined: again. */
+  /** Sends SyncGroup, with the assignments if this member leads. Returns undefined if the member has to join again. */
   async #sync(broker: number, joined: JoinGroupResponse): Promise<Generation | undefined> {
     const { generationId: generation, memberId, leader, members, protocolName } = joined
     const isAssigning = leader === memberId && !joined.skipAssignment
@@ -200,7 +200,7 @@ export class GroupMember {
     )
   }
 
-  /** Another member may want a topic that does not exist, or that this one may not see. */
+  /** Returns those of the topics that exist. Another member may want one that does not, or that this member may not see. */
   async #existing(names: readonly string[]): Promise<readonly ClusterTopic[]> {
     try {
       return await this.#client.topics(names)
@@ -211,8 +211,9 @@ export class GroupMember {
   }
 
   /**
-   * Resolves when the generation has ended, or may have: a whole session has passed without a response. Heartbeats follow the
-   * coordinator when it moves. They go on during a rebalance, because the member may need long to finish its work.
+   * Sends heartbeats, and resolves when the generation has ended, or may have because a whole session has passed without a
+   * response. Heartbeats follow the coordinator when it moves. They go on during a rebalance, because the member may need long to
+   * finish its work.
    */
   #startHeartbeats(first: number, { generation, memberId }: Committer): Promise<void> {
     const { time } = this.#client
@@ -240,7 +241,7 @@ export class GroupMember {
         expiry.cancel()
         expiry = time.startTimer(this.#sessionMs, ended.resolve)
       } catch (error) {
-        // If it is more than a rebalance, the next join will say so.
+        // A lasting error only ends the generation here. If it is more than a rebalance, the next join reports it.
         if (!isRetriableError(error) || this.#client.isClosed) stop()
         coordinator = undefined
       }

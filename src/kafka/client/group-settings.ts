@@ -32,7 +32,7 @@ export async function groupSettings(
   })
 }
 
-/** Undefined restores the default. */
+/** Changes settings of a group. The value undefined restores the default. */
 export async function configureGroup(
   client: KafkaClient,
   group: string,

@@ -32,10 +32,10 @@ export interface DescribedGroup extends ListedGroup {
 
 /** The records of a partition that a group has yet to read. */
 export interface Lag extends TopicPartition {
-  /** Undefined if the group has committed none. */
+  /** The committed offset. Undefined if the group has committed none. */
   readonly committed: number | undefined
   readonly end: number
-  /** Counts deleted records, too, if the group has not read them. */
+  /** The number of unread records, including deleted ones that the group has not read. */
   readonly records: number | undefined
   /** Age of the oldest record that was not read. It cannot be negative, even if the clocks of the machines differ. */
   readonly seconds: number | undefined
@@ -56,7 +56,7 @@ export async function listGroups(client: KafkaClient): Promise<readonly ListedGr
   })
 }
 
-/** Undefined if there is no such group. */
+/** Returns the state and the members of a group, or undefined if there is no such group. */
 export async function describeGroup(client: KafkaClient, name: string): Promise<DescribedGroup | undefined> {
   return await client.atCoordinator(name, async (broker) => {
     const request = { groups: [name], includeAuthorizedOperations: false }
@@ -69,7 +69,7 @@ export async function describeGroup(client: KafkaClient, name: string): Promise<
   })
 }
 
-/** A group with the newer protocol (KIP-848) has a request of its own. */
+/** Like `describeGroup`, for a group of the newer protocol (KIP-848), which has a request of its own. */
 async function describeEpochGroup(
   client: KafkaClient,
   broker: number,
@@ -158,7 +158,7 @@ export interface GroupOffsets extends Committer {
   readonly positions: readonly CommittedPosition[]
 }
 
-/** The member has to join again, because the group has changed or no longer knows it. */
+/** After these codes, the member has to join again, because the group has changed or no longer knows it. */
 export const rejoinCodes: readonly number[] = [
   errorCodes.rebalanceInProgress,
   errorCodes.illegalGeneration,
@@ -173,7 +173,10 @@ export function checkMember(errorCode: number, what: string): void {
   check(errorCode, what)
 }
 
-/** Errors: `session-expired` if `committer` is out of date; without one, `invalid-argument` if the group has members. */
+/**
+ * Commits offsets. Errors: `session-expired` if `committer` is out of date; without one, `invalid-argument` if the group has
+ * members.
+ */
 export async function commitOffsets(
   client: KafkaClient,
   group: string,
@@ -274,7 +277,7 @@ async function ageSeconds(client: KafkaClient, position: Position): Promise<numb
       fetchOffset: offset,
       lastFetchedEpoch: -1,
       logStartOffset: -1,
-      // The server sends the first batch completely.
+      // One byte suffices, because the server always sends the first batch completely.
       partitionMaxBytes: 1,
       replicaDirectoryId: zeroUuid,
     }

@@ -1,7 +1,7 @@
 import { zeroUuid } from '../codec/index.ts'
 
 export interface PartitionPlace {
-  /** Undefined while there is none. */
+  /** The node id of the leader. Undefined while there is none. */
   readonly leader: number | undefined
   /** Grows with each new leader. -1: the broker does not know it. */
   readonly leaderEpoch: number
@@ -14,7 +14,7 @@ export interface ClusterTopic {
   /** 32 hex digits. */
   readonly id: string
   readonly isInternal: boolean
-  /** By partition. */
+  /** The leader and the replicas of each partition, by its number. */
   readonly partitions: readonly PartitionPlace[]
 }
 
@@ -25,16 +25,16 @@ interface Entry {
   /** The newest state of the last topic with this name. It stays when the topic goes missing, which may be an error. */
   topic: TopicView
   isMissing: boolean
-  /** Those of earlier topics with this name. They never return. */
+  /** The ids of earlier topics with this name. They never return. */
   formerIds: readonly string[]
-  /** Since then, every view was behind. */
+  /** The time since which every view has been behind this entry. Undefined if the last one was not. */
   behindSinceMs: number | undefined
 }
 
 /** If no broker confirms for this long what the client knows, the cluster itself has gone back, as after a forced recovery. */
 export const lagMsMax = 30_000
 const formerIdsMax = 8
-/** The names that were looked up last. */
+/** Only this many names are kept: those that were looked up last. */
 const entriesMax = 10_000
 
 /**
@@ -53,7 +53,10 @@ export class KnownTopics {
     return this.#clusterId
   }
 
-  /** Nothing that is known holds for another cluster at the same address, such as one that was restored from a backup. */
+  /**
+   * Notes the id of the cluster, and forgets everything if it has changed: the same address may serve another cluster, such as
+   * one that was restored from a backup.
+   */
   enter(clusterId: string | undefined): void {
     if (clusterId !== this.#clusterId) this.#entries.clear()
     this.#clusterId = clusterId
@@ -64,7 +67,7 @@ export class KnownTopics {
     return this.#entries.get(name)?.topic?.id
   }
 
-  /** The topic with this id is certainly deleted. */
+  /** Notes that the topic with this id is certainly deleted. */
   retire(name: string, id: string | undefined): void {
     const entry = this.#entries.get(name)
     if (entry?.topic === undefined || entry.topic.id !== id) return

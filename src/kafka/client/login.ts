@@ -13,17 +13,17 @@ export interface ClientLogin {
   begin(): (received: Uint8Array) => Promise<Uint8Array | undefined>
 }
 
-/** The server learns the password, so use it with TLS. */
+/** A login with PLAIN. The server learns the password, so use it with TLS. */
 export function passwordLogin(user: string, password: string): ClientLogin {
   return singleMessage('PLAIN', async () => `\0${user}\0${password}`)
 }
 
-/** `token` is called for each connection. */
+/** A login with OAUTHBEARER. `token` is called for each connection. */
 export function tokenLogin(token: () => Promise<string>): ClientLogin {
   return singleMessage('OAUTHBEARER', async () => `n,,\u0001auth=Bearer ${await token()}\u0001\u0001`)
 }
 
-/** For a node that acts for a user: the access rules see `host`, because the token of the member vouches for it. */
+/** The login of a node that acts for a user. The access rules see `host`, because the token of the member vouches for it. */
 export function delegatedLogin(token: string, host: string, memberToken: () => Promise<string>): ClientLogin {
   const origin = async (): Promise<string> => `quorateorigin=${host} ${await memberToken()}`
   return singleMessage(

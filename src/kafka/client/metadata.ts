@@ -12,12 +12,12 @@ import { refusalOf } from './refusals.ts'
 /** The cluster as one broker sees it. */
 export interface BrokerReport {
   readonly clusterId: string | undefined
-  /** Those that it can reach, or all if it is cut off itself. By node id. */
+  /** The brokers that it can reach, or all if it is cut off itself, by node id. */
   readonly brokers: ReadonlyMap<number, Address>
   readonly topics: ReadonlyMap<string, TopicView>
 }
 
-/** Undefined: all topics. */
+/** Returns the request for these topics, or for all if `names` is undefined. */
 export function metadataRequest(names: readonly string[] | undefined): MetadataRequest {
   return {
     topics: names?.map((name) => ({ topicId: zeroUuid, name })),
@@ -27,7 +27,7 @@ export function metadataRequest(names: readonly string[] | undefined): MetadataR
   }
 }
 
-/** Errors: `permission-denied`, and other refusals for a topic. */
+/** Converts a Metadata response. Errors: `permission-denied`, and other refusals for a topic. */
 export function reportOf({ clusterId, brokers, topics }: MetadataResponse): BrokerReport {
   return {
     clusterId,

@@ -13,7 +13,7 @@ import {
 const recordCostBytes = 128
 
 export interface OutgoingRecord extends RecordParts {
-  /** Default: by the key as in Java's producer; without a key, any. */
+  /** Default: the key decides, as in Java's producer. Without a key, any partition is used. */
   readonly partition?: number | undefined
   /** Milliseconds since 1970. Default: now. */
   readonly timestamp?: number | undefined
@@ -26,13 +26,16 @@ export interface Delivery {
   readonly codec: number
   /** A record is retried for this long. */
   readonly timeoutMs: number
-  /** Before compression. A larger record is a batch of its own. Default: as much as servers take. */
+  /** The limit of a batch before compression. A larger record is a batch of its own. Default: as much as servers take. */
   readonly batchBytesMax?: number
 }
 
-/** Gets one call for each record that it was given with. Neither method may throw or call the publisher. */
+/**
+ * Learns the outcome of records: one of its methods is called once for each record that was added with it. Neither may throw or
+ * call the publisher.
+ */
 export interface Receipt {
-  /** For a record that a node sends for its client, who may give up. */
+  /** Set for a record that a node sends for its own client. It says whether that client may have given up. */
   readonly guard?: WriteGuard
   stored(partition: number, offset: number): void
   /** With `outcome-unknown` the record is in the topic once or not at all. With other codes it is not. */
@@ -49,20 +52,20 @@ export class OutgoingBatch {
   readonly delivery: Delivery
   readonly createdMs: number
   readonly receipts: Receipt[] = []
-  /** Those of its receipts. */
+  /** The guards of its receipts. */
   readonly guards: Set<WriteGuard> = new Set()
   /** Only an open batch takes records. A closed one is ready when it is compressed. */
   state: 'open' | 'closed' | 'ready' | 'sent' | 'stored' | 'failed' = 'open'
-  /** Undefined until it is sent. */
+  /** The sequence number of its first record. Undefined until the batch is sent. */
   sequence: number | undefined
   /** All batches before it were stored when it was last sent, so a refusal is about this one. */
   wasFirst = false
-  /** It was sent, and no response has said that it was not stored. */
+  /** The batch may be stored: it was sent, and no response has said that it was not. */
   isInDoubt = false
   readonly #records: RecordsWriter
   #baseTimestamp = 0
   #maxTimestamp = -1
-  /** With room for the header. */
+  /** The batch as it is sent: room for the header, then the records, compressed or not. */
   #body: { bytes: Uint8Array; readonly codec: number } | undefined
   #hasHeader = false
 
@@ -72,7 +75,7 @@ export class OutgoingBatch {
     this.#records = new RecordsWriter(batchHeaderBytes, expectedBytes)
   }
 
-  /** Before compression. */
+  /** The size before compression. */
   get size(): number {
     return this.#records.size
   }
@@ -85,7 +88,7 @@ export class OutgoingBatch {
     return this.state === 'stored' || this.state === 'failed'
   }
 
-  /** What is sent, after `number`. */
+  /** The bytes to send. They have a header only after `number` was called. */
   get bytes(): Uint8Array {
     return this.#body?.bytes ?? this.#records.finish()
   }
@@ -126,7 +129,10 @@ export class OutgoingBatch {
     })
   }
 
-  /** Moves the records of a batch that was sent into new ones, by `partOf` their index. Those without a part are left out. */
+  /**
+   * Moves the records of a batch that was sent into new batches. `partOf` maps the index of a record to the number of its new
+   * batch, or to undefined to leave it out.
+   */
   divide(partOf: (index: number) => number | undefined): OutgoingBatch[] {
     const parts = new Map<number, OutgoingBatch>()
     const records = readRecords(this.bytes, this.uncompressed())
@@ -156,10 +162,10 @@ export function sizeOf({ key, value, headers }: RecordParts): number {
   return bytes
 }
 
-/** One receipt for many records. The caller counts them. */
+/** One receipt for many records. The caller counts them in `addedCount`. */
 export class SharedReceipt implements Receipt {
   addedCount = 0
-  /** The first error, or the first `outcome-unknown`. */
+  /** The first `outcome-unknown` if there was one, or else the first error. */
   failure: QuorateError | undefined
   #settledCount = 0
   #onSettled: (() => void) | undefined
@@ -174,7 +180,7 @@ export class SharedReceipt implements Receipt {
     this.#count()
   }
 
-  /** Resolves when all records have an outcome. For one caller, after the last record. */
+  /** Resolves when all records have an outcome. Only one caller may wait, and only after the last record was added. */
   async settled(): Promise<void> {
     if (this.#settledCount === this.addedCount) return
     await new Promise<void>((resolve) => {

@@ -33,7 +33,7 @@ export class Producer {
     this.#delivery = delivery
   }
 
-  /** False: wait for `hasRoom` before the next one. */
+  /** Adds a record. If it returns false, wait for `hasRoom` before the next one. */
   add(record: NewRecord): boolean {
     this.#check()
     this.#publisher.add(this.#delivery, record, this.#receipt)

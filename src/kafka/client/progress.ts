@@ -4,9 +4,9 @@ import type { Position } from './record-reader.ts'
 interface Mark {
   readonly topic: string
   readonly partition: number
-  /** The caller has finished all records before it. */
+  /** The caller has finished all records before this offset. */
   offset: number
-  /** The last offset that needs no commit. */
+  /** The offset that needs no further commit, normally because it was committed last. Undefined if there is none. */
   committed: number | undefined
 }
 
@@ -20,7 +20,7 @@ export class Progress {
   #queue: Promise<unknown> = Promise.resolve()
   #expiry: QuorateError | undefined
 
-  /** The group has the offsets of `committed` already, and not those of `fresh`. */
+  /** The group already has the offsets of `committed`, but not those of `fresh`. */
   constructor(committed: readonly Position[], fresh: readonly Position[]) {
     this.#marks = [...committed, ...fresh].map(({ topic, partition, offset }, i) => ({
       topic,
@@ -39,7 +39,7 @@ export class Progress {
     return this.#marks.map(positionOf)
   }
 
-  /** Whether the group has refused a commit because the generation is over. There is no further one. */
+  /** Whether the group has refused a commit because the generation is over. No further commit is then sent. */
   get isExpired(): boolean {
     return this.#expiry !== undefined
   }
@@ -63,7 +63,8 @@ export class Progress {
       const named = positions.map((position) => this.#markOf(position))
       const others = this.#marks.filter((mark) => mark.offset !== mark.committed && !named.includes(mark))
       const all = [...positions, ...others.map(positionOf)]
-      // A commit that fails may still have happened. To commit the older offsets afterwards would repeat its records.
+      // These partitions count as committed in advance. A commit that fails may still have happened, and to commit the older
+      // offsets afterwards would repeat its records.
       for (const mark of named) mark.committed = mark.offset
       await commit(all)
       for (const position of all) {

@@ -19,30 +19,33 @@ import { refusalOf } from './refusals.ts'
 import { lateError, type ProduceOutcome, type QueueOwner, SendQueue } from './send-queue.ts'
 import { noResponse } from './topics.ts'
 
-/** The memory of records without an outcome. Above the first, callers should wait; above the second, `add` refuses. */
+/** Limits for the memory of records without an outcome. Above `full`, callers should wait; above `max`, `add` refuses. */
 const bufferBytes = { full: 8 * 1024 * 1024, max: 64 * 1024 * 1024 } as const
-/** A server closes the connection after a request of 100 MiB, which would delay all other records. */
+/** The largest record. A server closes the connection after a request of 100 MiB, which would delay all other records. */
 const recordBytesMax = 64 * 1024 * 1024
 const requestBytesMax = 2 * 1024 * 1024
-/** Requests under way to one server. Only the first ones take batches that have room, so batches grow with the load. */
+/**
+ * Limits for the requests under way to one server. Only the first ones take batches that still have room, so batches grow with
+ * the load.
+ */
 const requestsMax = { withOpenBatches: 2, all: 5 } as const
-/** Less than the client waits, so that a server without a majority says so. */
+/** The timeout in a request. It is less than the client waits, so that a server without a majority can say so. */
 const serverTimeoutMs = 8_000
 /** While records wait, timeouts and retries are looked at this often. */
 const tickMs = 25
 export const lookUpAgainMs = 100
 /** New partitions are noticed after this time. */
 export const metadataAgeMsMax = 60_000
-/** A server may learn of a new topic a little later than the one that created it. */
+/** A missing topic is looked up for this long, because a server may learn of a new topic later than the one that created it. */
 export const missingMsMax = 1_000
 
 export interface PublisherOptions {
   readonly time: Time
-  /** Called before each look-up. If it fails, so do the records that wait. */
+  /** Returns the client. It is called before each look-up; if it fails, so do the records that wait. */
   client(): KafkaClient | Promise<KafkaClient>
   /** Needed for deliveries with a codec. */
   readonly compress?: RecordCompression['compress'] | undefined
-  /** Default: a new one. */
+  /** The id and the epoch of the producer. Default: it gets a new id. */
   readonly producer?: ProducerIdentity
   /** The records belong to transactions of `producer`, which their partitions have joined. */
   readonly transactionalId?: string
@@ -63,7 +66,7 @@ interface TopicState {
    * partition that still knows these numbers would acknowledge the batches as repetitions, without storing them.
    */
   readonly queues: SendQueue[]
-  /** 0 until the topic is found. */
+  /** The number of partitions; 0 until the topic is found. */
   partitionCount: number
   unplaced: Unplaced[]
   /** The partition of records without a key. It changes with each batch. */
@@ -71,7 +74,7 @@ interface TopicState {
   isLookingUp: boolean
   /** When the last look-up ended. */
   lookedUpMs: number
-  /** Why it failed, and since when the topic is missing. */
+  /** Why the last look-up failed. `missingSinceMs` says since when the topic has been missing. */
   problem: QuorateError | undefined
   missingSinceMs: number | undefined
 }
@@ -87,7 +90,7 @@ export class Publisher {
   readonly #time: Time
   readonly #owner: QueueOwner
   readonly #topics = new Map<string, TopicState>()
-  /** Those with batches. The ones that have sent last are last. */
+  /** The queues that have batches. Those that have sent most recently are last. */
   readonly #queues = new Set<SendQueue>()
   readonly #requestCounts = new Map<number, number>()
   #client: KafkaClient | undefined
@@ -108,7 +111,7 @@ export class Publisher {
     }
   }
 
-  /** Callers that can wait should wait for `hasRoom`. */
+  /** Whether so many records wait that callers should await `hasRoom`, if they can. */
   get isFull(): boolean {
     return this.#owner.costBytes > bufferBytes.full
   }
@@ -117,7 +120,7 @@ export class Publisher {
     return this.#owner.costBytes === 0
   }
 
-  /** Copies the record. Errors, without a call of `receipt`: `overloaded`, `request-too-large`, the reason of `end`. */
+  /** Adds a copy of the record. Errors, without a call of `receipt`: `overloaded`, `request-too-large`, the reason of `end`. */
   add(delivery: Delivery, record: OutgoingRecord, receipt: Receipt): void {
     if (this.#end !== undefined) throw this.#end
     const size = sizeOf(record)
@@ -196,7 +199,7 @@ export class Publisher {
     queue.add(record, record.timestamp ?? Math.floor(this.#time.wallMs()), receipt)
   }
 
-  /** Removes the unplaced records that `isTaken`. */
+  /** Removes and returns the unplaced records for which `isTaken` is true. */
   #takeUnplaced(topic: TopicState, isTaken: (unplaced: Unplaced) => boolean = () => true): Unplaced[] {
     const taken = topic.unplaced.filter(isTaken)
     if (taken.length > 0) topic.unplaced = topic.unplaced.filter((each) => !isTaken(each))
@@ -324,7 +327,7 @@ export class Publisher {
     this.#send()
   }
 
-  /** At most one request for each server, with one batch for each partition. */
+  /** Returns the next requests by server: at most one for each, with one batch for each partition. */
   #collect(nowMs: number): Map<number, Request> {
     const requests = new Map<number, Request>()
     const sizes = new Map<number, number>()
@@ -377,7 +380,7 @@ export class Publisher {
         outcomes instanceof QuorateError ? outcomes : outcomes.get(`${queue.partition} ${queue.topic}`)
       queue.onOutcome(batch, outcome ?? new QuorateError('outcome-unknown', noResponse(queue).message), nowMs)
     }
-    // Callers that waited for these records add their next ones first.
+    // The next requests wait a turn, so that callers that awaited these records can add their next ones first.
     if (!this.#isScheduled) void this.#sendSoon()
   }
 }
@@ -393,7 +396,7 @@ export function newProducer(client: KafkaClient, topic: string): Promise<Produce
   return client.retry(async () => {
     const { errorCode, producerId, producerEpoch } = await client.callAny(calls.initProducerId, request)
     const refusal = refusalOf(errorCode, 'a new producer id')
-    // Every client that may write to any topic gets one.
+    // Every client that may write to any topic gets an id, so this client may not write to this topic.
     if (refusal?.code === 'permission-denied')
       throw new QuorateError(refusal.code, `no permission to write to the topic ${topic}`)
     if (refusal !== undefined) throw refusal

@@ -25,14 +25,14 @@ export type Decompress = (
 export class ReceivedBatch implements TopicPartition {
   readonly topic: string
   readonly partition: number
-  /** Without compression. */
+  /** The size without compression. */
   readonly bytes: number
   readonly isTransactional: boolean
-  /** Where the batch goes on after the last `take`, if that stopped at the end of a slice. */
+  /** The offset at which the batch continues, if the last `take` stopped at the end of a slice. */
   cutOffset: number | undefined
   readonly #decoder: RecordDecoder
   readonly #first: number
-  /** For the record after those that were taken. */
+  /** The error of the record after those that were taken. The next call throws it. */
   #refusal: unknown
 
   /** Errors, also of the methods: `frame-malformed`; `request-too-large` for a record with too many headers. */
@@ -87,7 +87,7 @@ export class ReceivedBatch implements TopicPartition {
   }
 }
 
-/** `records` is undefined for a batch that is not compressed. Errors: those of `decompress`. */
+/** Decompresses a batch. `records` is undefined for one that is not compressed. Errors: those of `decompress`. */
 export async function expand(
   batch: Uint8Array,
   decompress: Decompress,

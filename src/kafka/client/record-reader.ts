@@ -28,14 +28,17 @@ export interface ReadOptions {
   readonly decompress: Decompress
   /** How much of a partition the reader asks for at once. A larger batch comes as a whole. Default: 1 MiB. */
   readonly partitionBytesMax?: number
-  /** A server responds after this time, even if there are no new records. Below the timeout of the client. Default: 500. */
+  /**
+   * A server responds after this time, even if there are no new records. It must be below the timeout of the client. Default:
+   * 500.
+   */
   readonly waitMs?: number
   /**
    * With it, the reader fetches the next records while the caller has the last ones, and holds at most this many bytes of them as
    * they were sent. Each server may exceed its share by one batch.
    */
   readonly prefetchBytes?: number | undefined
-  /** By name: the topics that the positions belong to. Default: those that the client knows at the first request. */
+  /** The ids of the topics that the positions belong to, by name. Default: those that the client knows at the first request. */
   readonly topicIds?: ReadonlyMap<string, string>
   /** Also returns the records of open and aborted transactions. */
   readonly isUncommittedRead?: boolean | undefined
@@ -70,7 +73,7 @@ export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
 export type ReadEvent<Records = readonly ReceivedRecord[]> =
   /** The records of one batch, or of one slice of a large batch. */
   | { readonly kind: 'records'; readonly records: Records }
-  /** The response of a server has ended. They come at least once in `waitMs`, unless all servers are gone. */
+  /** All of one server's response was returned. Such an event comes at least once in `waitMs`, unless all servers are gone. */
   | { readonly kind: 'fetched' }
   | { readonly kind: 'out-of-range'; readonly position: Position; readonly error: QuorateError }
   | {
@@ -85,13 +88,13 @@ export type ReadEvent<Records = readonly ReceivedRecord[]> =
       readonly error: QuorateError
     }
 
-/** Undefined: there are no records. */
+/** Turns a batch into the records of an event. Undefined if there are none. */
 type Decode<Records> = (batch: ReceivedBatch) => Records | undefined
 
 interface Place extends TopicPartition {
   offset: number
   isPaused: boolean
-  /** It is part of a request whose response nobody has taken yet. */
+  /** The partition is part of a request whose response nobody has taken yet. */
   isRequested: boolean
 }
 
@@ -122,10 +125,13 @@ export class RecordReader {
   #places: readonly Place[]
   readonly #responses = new Map<number, Promise<Fetched>>()
   readonly #topicIds: Map<string, string>
-  /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
+  /**
+   * Ends the present wait. Each response gets a new one, because a promise that stays open keeps some memory for every
+   * `Promise.race` with it.
+   */
   #woken = Promise.withResolvers<undefined>()
   #isStopped = false
-  /** Since the last pause, without compression. */
+  /** The uncompressed bytes that were decoded since the last pause. */
   #turnBytes = 0
   /** How often each server was asked. */
   readonly #requests = new Map<number, number>()
@@ -142,12 +148,12 @@ export class RecordReader {
     return this.#places
   }
 
-  /** By name, from the first request on. */
+  /** The ids of the topics by name, which are known from the first request on. */
   get topicIds(): ReadonlyMap<string, string> {
     return this.#topicIds
   }
 
-  /** `read` and `events` then end. */
+  /** Makes `read` and `events` end. */
   stop(): void {
     this.#isStopped = true
     this.#woken.resolve(undefined)
@@ -159,14 +165,14 @@ export class RecordReader {
     this.#woken.resolve(undefined)
   }
 
-  /** No more records of the partition are returned, not even of a request that is under way. */
+  /** Stops reading a partition. No more of its records are returned, not even of a request that is under way. */
   remove(partition: TopicPartition): void {
     const removed = this.#placeOf(partition)
     removed.isPaused = true
     this.#places = this.#places.filter((place) => place !== removed)
   }
 
-  /** The next records of the partition begin at this offset. */
+  /** Makes the next records of the partition begin at this offset. */
   seek(position: Position): void {
     this.#placeOf(position).offset = position.offset
   }
@@ -177,7 +183,7 @@ export class RecordReader {
     this.#woken.resolve(undefined)
   }
 
-  /** One batch or slice at a time, and an empty array for `fetched`. Errors: `offset-out-of-range`, those of `events`. */
+  /** Yields one batch or slice at a time, and an empty array for `fetched`. Errors: `offset-out-of-range`, those of `events`. */
   async *read(): AsyncGenerator<readonly ReceivedRecord[], void, undefined> {
     for await (const event of this.events()) {
       if (event.kind === 'records') yield event.records
@@ -187,7 +193,10 @@ export class RecordReader {
     }
   }
 
-  /** Errors: `topic-not-found`, and errors that have not passed after the timeout of the client. A new call then continues. */
+  /**
+   * Yields events until `stop`. Errors: `topic-not-found`, and errors that outlast the timeout of the client. A new call then
+   * continues.
+   */
   events(): AsyncGenerator<ReadEvent, void, undefined> {
     return this.#events((batch) => batch.take())
   }
@@ -259,12 +268,15 @@ export class RecordReader {
     this.#topicIds.set(topic, id)
   }
 
-  /** Returns the first refusal in the response. Without one, the server can prepare the next while the caller has this one. */
+  /**
+   * Takes a response, and returns its first refusal. If there is none, it may send the next request, which the server prepares
+   * while the caller has this response.
+   */
   #accept({ broker, places, parts, error }: Fetched): QuorateError | undefined {
     this.#responses.delete(broker)
     for (const place of places) place.isRequested = false
     const failure = error ?? parts.map(refusalOfPart).find((refusal) => refusal !== undefined)
-    // A partition that waits for its leader may belong to this server, and must get into its next request.
+    // There is no prefetch while another partition waits: it may belong to this server, and must get into its next request.
     const isAnyLeftOut = this.#places.some(
       (place) => !place.isRequested && !place.isPaused && !places.includes(place),
     )
@@ -284,7 +296,7 @@ export class RecordReader {
     this.#responses.set(broker, this.#fetch(broker, offsets))
   }
 
-  /** Never rejects. */
+  /** Fetches from one server. An expected failure is part of the result, not a rejection. */
   async #fetch(broker: number, offsets: ReadonlyMap<Place, number>): Promise<Fetched> {
     const { partitionBytesMax = partitionBytesDefault, waitMs = waitMsDefault, prefetchBytes } = this.#options
     // A server fills its response in the order of the request, so each partition must come first at times.
@@ -305,7 +317,7 @@ export class RecordReader {
         replicaDirectoryId: zeroUuid,
       })),
     }))
-    // One response of each leader waits, and the caller has one more.
+    // `prefetchBytes` is divided among one waiting response of each leader, and the one that the caller has.
     const shares = Math.min(this.#places.length, this.#client.brokerIds().length) + 1
     const request = {
       ...fetchRequest,

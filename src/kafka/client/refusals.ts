@@ -6,8 +6,8 @@ type Refusal = keyof typeof errorCodes
 const names = new Map<number, string>(Object.entries(errorCodes).map(([name, code]) => [code, name]))
 
 /**
- * The refusals that can pass or that callers distinguish. All others are `invalid-argument`: Kafka refuses the request as it is.
- * After `not-leader` and `no-leader`, the client looks for the leader again.
+ * The refusals that are temporary or that callers distinguish. All others are `invalid-argument`: Kafka refuses the request as it
+ * is. After `not-leader` and `no-leader`, the client looks for the leader again.
  */
 const refusals: readonly (readonly [Refusal, ErrorCode])[] = [
   ['unknownServerError', 'outcome-unknown'],
@@ -64,12 +64,15 @@ function wordsOf(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
 }
 
-/** Whether another node may do what this one did not. */
+/** Whether a retry, perhaps at another node, may succeed. */
 export function isRetriableError(error: unknown): error is QuorateError {
   return isQuorateError(error) && error.retriable
 }
 
-/** A leader may learn of a topic or a partition later than its client. Whether they exist is up to the next look-up. */
+/**
+ * Turns a leader's `topic-not-found` into `not-leader`: it may learn of a topic or a partition later than its client. The next
+ * look-up decides whether they exist.
+ */
 export function leaderFailure(error: QuorateError): QuorateError {
   if (error.code !== 'topic-not-found') return error
   return new QuorateError('not-leader', error.message, { cause: error })

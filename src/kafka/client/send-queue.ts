@@ -8,7 +8,7 @@ import {
 import { type Delivery, OutgoingBatch, type ProducerIdentity, type Receipt } from './outgoing-batch.ts'
 import { refusalOf } from './refusals.ts'
 
-/** Below the smallest limit that servers have by default (1 MB). */
+/** The default size of a batch. It is below the smallest limit that servers have by default (1 MB). */
 const batchBytesDefault = 512 * 1024
 /** Servers recognise a retry among the last five batches of a producer. */
 const inFlightMax = 5
@@ -21,7 +21,7 @@ const openShare = 1 / 20
 const sequenceCount = 2 ** 31
 const epochMax = 32_766
 
-/** After these, the batch may be stored. A leader that loses its place after the append says that it does not lead. */
+/** After these codes, the batch may be stored. A leader that is replaced after the append says that it does not lead. */
 const doubtfulCodes: readonly number[] = [
   errorCodes.unknownServerError,
   errorCodes.requestTimedOut,
@@ -42,20 +42,20 @@ const abortedCodes: readonly number[] = [
   errorCodes.transactionAbortable,
 ]
 const tooLargeCodes: readonly number[] = [errorCodes.messageTooLarge, errorCodes.recordListTooLarge]
-/** With these, a request has not left the client. */
+/** After these errors, the request has not left the client. */
 const unsentCodes: readonly ErrorCode[] = ['connect-failed', 'no-leader', 'auth-failed', 'unimplemented']
-/** Besides the retriable ones. Whether a topic still exists is up to the metadata. */
+/** These errors are retried, besides the retriable ones. The metadata decides whether a topic still exists. */
 const retriedCodes: readonly ErrorCode[] = ['outcome-unknown', 'topic-not-found']
 
 /** What the queues of a publisher have in common. */
 export interface QueueOwner {
-  /** Undefined: the owner has to get a new one. */
+  /** The id and the epoch of the producer. Undefined if the owner has to get a new id. */
   producer: ProducerIdentity | undefined
-  /** Then only the coordinator changes the epoch. */
+  /** The producer is transactional, so only the coordinator changes its epoch. */
   readonly isTransactional: boolean
   /** The memory of all records without an outcome. */
   costBytes: number
-  /** Calls `setCompressed` later. */
+  /** Begins to compress a batch, and calls its `setCompressed` later. */
   compress(batch: OutgoingBatch): void
 }
 
@@ -77,9 +77,9 @@ export type ProduceOutcome = Pick<
 export class SendQueue {
   readonly topic: string
   readonly partition: number
-  /** Undefined: it has to be looked up. */
+  /** The node id of the leader. Undefined if it has to be looked up. */
   leader: number | undefined
-  /** Nothing is sent or looked up before. */
+  /** Nothing is sent or looked up before this time. */
   retryAtMs = 0
   /** Why the last attempt failed. */
   problem: QuorateError | undefined
@@ -104,7 +104,7 @@ export class SendQueue {
     return this.#batches.length === 0
   }
 
-  /** Whether the open batch takes such a record. If not, it is closed. */
+  /** Returns whether the open batch can take a record of this size and delivery. If not, that batch is closed. */
   makeRoom({ codec, timeoutMs, batchBytesMax = Infinity }: Delivery, size: number): boolean {
     const last = this.#batches[this.#batches.length - 1]
     if (last?.state !== 'open') return false
@@ -130,7 +130,10 @@ export class SendQueue {
     this.#owner.costBytes += batch.costBytes - before
   }
 
-  /** The batch to send now. `takesOpen`: also one that has room for more. The caller must report its outcome to `onOutcome`. */
+  /**
+   * Returns the batch to send now, if any. With `takesOpen`, that can be one that has room for more. The caller must report its
+   * outcome to `onOutcome`.
+   */
   take(nowMs: number, takesOpen: boolean): OutgoingBatch | undefined {
     if (this.#gap !== 'none' || nowMs < this.retryAtMs) return undefined
     const isKnown = nowMs - this.#storedMs < knownMs
@@ -155,7 +158,7 @@ export class SendQueue {
     return batch
   }
 
-  /** An error stands for a request without a response. */
+  /** Handles the outcome of a batch that was sent. An error stands for a request without a response. */
   onOutcome(batch: OutgoingBatch, outcome: ProduceOutcome | QuorateError, nowMs: number): void {
     this.#inFlight--
     if (batch.state === 'sent') {
@@ -247,7 +250,10 @@ export class SendQueue {
     this.retryAtMs = nowMs + Math.min(backoffMs.step * this.#failures++, backoffMs.max)
   }
 
-  /** A record must not fail because of its neighbours. Returns false if the refusal is about all of them. */
+  /**
+   * Divides a refused batch, so that no record fails because of its neighbours. Returns false if the refusal is about all of
+   * them.
+   */
   #divide(batch: OutgoingBatch, { errorCode, recordErrors }: ProduceOutcome, refusal: QuorateError): boolean {
     const { receipts } = batch
     const errorOf = (text = refusal.message): QuorateError => new QuorateError(refusal.code, text)
@@ -259,7 +265,7 @@ export class SendQueue {
     return true
   }
 
-  /** Fails the records with these indices, and moves the others into new batches. None of them may be stored. */
+  /** Fails the records with these indices, and moves the others into new batches. The batch must be known not to be stored. */
   #replace(
     batch: OutgoingBatch,
     failed: ReadonlyMap<number, QuorateError>,
@@ -288,7 +294,7 @@ export class SendQueue {
     if (state === 'failed' && batch.sequence !== undefined && this.#gap === 'none') this.#gap = 'same-epoch'
   }
 
-  /** Closes a gap if it can, and drops the batches that are done. */
+  /** Closes a gap in the sequence numbers if it can, and drops the batches that are done. */
   #tidy(): void {
     if (this.#gap !== 'none') {
       if (this.#inFlight > 0) return

@@ -17,11 +17,11 @@ export interface ShareConsumerOptions extends ShareOptions {
 }
 
 const waitMs = 500
-/** While the member has room for fewer records than there are leaders, it asks them in turn. */
+/** The wait of a fetch while the member has room for fewer records than there are leaders, and so asks them in turn. */
 const turnWaitMs = 100
 const recordsMax = 500
 const heartbeatMsMin = 100
-/** Until the member knows its partitions. Kafka first has to prepare those of a new group. */
+/** The interval of heartbeats until the member knows its partitions. Kafka first has to prepare those of a new group. */
 const joiningHeartbeatMs = 500
 const assignmentMsMax = 30_000
 const backoffMs = 100
@@ -48,16 +48,16 @@ export class ShareConsumer {
   #arrived: HeldRecord[] = []
   #failure: unknown
   #wake: () => void = () => undefined
-  /** Undefined after a failure: it may have been deleted and created again. */
+  /** The topic. It is undefined after a failure, because it may have been deleted and created again. */
   #topic: ClusterTopic | undefined
   #assignment: ShareGroupHeartbeatResponse['assignment']
   #memberEpoch = joining
-  /** Undefined while a heartbeat is under way. */
+  /** The timer of the next heartbeat. Undefined while one is under way. */
   #heartbeat: Timer | undefined
   #turn = 0
   #arrivedMs = Number.NEGATIVE_INFINITY
   #isStopped = false
-  /** Fetches that have succeeded. */
+  /** The number of fetches that have succeeded. */
   responseCount = 0
 
   constructor(client: KafkaClient, options: ShareConsumerOptions) {
@@ -75,19 +75,22 @@ export class ShareConsumer {
     return this.#fetching.size > 0 || this.#arrived.length > 0
   }
 
-  /** `take` then ends. */
+  /** Makes `take` end. */
   stop(): void {
     this.#isStopped = true
     this.#wake()
   }
 
-  /** Errors: `topic-not-found`; `unimplemented` if the server has no share groups. */
+  /** Joins the group. Errors: `topic-not-found`; `unimplemented` if the server has no share groups. */
   async join(): Promise<void> {
     this.#topic = (await this.#client.topics([this.#options.topic]))[0]
     await this.#beat()
   }
 
-  /** Errors: `topic-not-found`, `timeout` without partitions, and those that outlast the timeout of the client. */
+  /**
+   * Yields records until `stop`. Errors: `topic-not-found`, `timeout` without partitions, and those that outlast the timeout of
+   * the client.
+   */
   async *take(countMax: () => number): AsyncGenerator<readonly HeldRecord[], void, undefined> {
     const { time, timeoutMs } = this.#client
     let failedSinceMs: number | undefined
@@ -130,7 +133,7 @@ export class ShareConsumer {
     return arrived.filter(({ lost }) => !lost.aborted)
   }
 
-  /** Others get the records that were not acknowledged. */
+  /** Leaves the group. Other members get the records that were not acknowledged. */
   async leave(): Promise<void> {
     this.#memberEpoch = leaving
     this.#heartbeat?.cancel()
@@ -172,7 +175,7 @@ export class ShareConsumer {
       })
       const isForgotten =
         forgottenCodes.includes(response.errorCode) &&
-        // For a member that joins, it means that another kind of group has the name.
+        // For a member that joins, this code means that another kind of group has the name.
         (response.errorCode !== errorCodes.groupIdNotFound || this.#memberEpoch !== joining)
       if (this.#memberEpoch === leaving) return
       if (!isForgotten) check(response.errorCode, `share group ${group}`, response.errorMessage)
@@ -183,7 +186,9 @@ export class ShareConsumer {
     })
   }
 
-  /** Without the coordinator, the member can still take records. */
+  /**
+   * Schedules the next heartbeat. One that fails is only repeated, because the member can take records without its coordinator.
+   */
   #beatAfter(delayMs: number): void {
     if (this.#memberEpoch === leaving) return
     this.#heartbeat = this.#client.time.startTimer(delayMs, () => {
@@ -250,7 +255,7 @@ export class ShareConsumer {
       this.#failure = session.failure
       this.#topic = undefined
     }
-    // After a failure, only a renewal keeps them.
+    // The records of a session that has failed are used only if renewals can keep their locks.
     if (records.length > 0 && (session.failure === undefined || this.#options.renews)) {
       this.#arrived = this.#arrived.concat(records.map((record) => this.#locks.hold(session, record, sentMs)))
       this.#arrivedMs = time.monotonicMs()

@@ -33,11 +33,11 @@ export interface SharedPartition extends TopicPartition {
   readonly start: number
   /** Records that are not done. Undefined if the server does not know it. */
   readonly records: number | undefined
-  /** After `start`, in their order. Only on request, and not from Kafka. */
+  /** The delivered ranges after `start`, in their order. They come only on request, and never from Kafka. */
   readonly delivered?: readonly DeliveredRange[]
 }
 
-/** Undefined if there is no such share group. */
+/** Returns the members and the progress of a share group, or undefined if there is no such group. */
 export async function describeShareGroup(
   client: KafkaClient,
   name: string,
@@ -77,7 +77,7 @@ export async function describeShareGroup(
   })
 }
 
-/** Moves a share group without members. Error: `invalid-argument` if it has some. */
+/** Sets the start offsets of a share group without members. Error: `invalid-argument` if it has members. */
 export async function moveShareGroup(
   client: KafkaClient,
   name: string,

@@ -7,7 +7,10 @@ export interface HeldRecord extends DeliveredRecord {
   readonly topicId: string
   /** Aborted when another member may get the record: the lock is lost, or was not renewed in time. */
   readonly lost: AbortSignal
-  /** `release` gives it to another member. Resolves with false unless the server has confirmed this; never rejects. */
+  /**
+   * Acknowledges the record; `release` gives it to another member. Resolves with whether the server has confirmed this, and never
+   * rejects.
+   */
   acknowledge(type: 'accept' | 'release'): Promise<boolean>
 }
 
@@ -17,16 +20,19 @@ type Reopen = (failed: ShareSession) => Promise<(partition: number) => ShareSess
 interface Lock extends Place {
   readonly lost: AbortController
   session: ShareSession
-  /** When the last request that confirmed it was sent. So it ends here no later than on the server. */
+  /** When the last request that confirmed the lock was sent. So the lock ends here no later than on the server. */
   sinceMs: number
   outcome: { readonly type: 'accept' | 'release'; stored(isStored: boolean): void } | undefined
-  /** Its outcome is under way. */
+  /** Its acknowledgement is being sent. */
   isSending: boolean
   isRenewing: boolean
 }
 
 const tickMs = 250
-/** A renewal writes nothing, and it is how a busy member learns that the leader has changed. So it is frequent. */
+/**
+ * Locks are renewed at least this often. A renewal writes nothing, and it is how a busy member learns that the leader has
+ * changed.
+ */
 const renewalMsMax = 1_000
 /** The part of a redelivery delay that a member relies on. Its clock may be slower than the server's. */
 const redeliveryShare = 0.9
@@ -56,7 +62,7 @@ export class ShareLocks {
     this.#redeliveryMs = redeliveryMs
   }
 
-  /** `sinceMs` is when the fetch was sent. */
+  /** Begins to track the lock of a delivered record. `sinceMs` is when its fetch was sent. */
   hold(session: ShareSession, record: DeliveredRecord, sinceMs: number): HeldRecord {
     const { partition, offset } = record
     const lock: Lock = {
@@ -93,7 +99,7 @@ export class ShareLocks {
     return this.#locks.get(keyOf(lock)) === lock
   }
 
-  /** After a failure, the next renewal sends it again. */
+  /** Sends the acknowledgement of a lock, if it has one. After a failure, the next renewal sends it again. */
   async #sendOutcome(lock: Lock): Promise<void> {
     if (lock.outcome === undefined || lock.isSending || !this.#has(lock)) return
     lock.isSending = true
@@ -155,7 +161,7 @@ export class ShareLocks {
     for (const lock of locks) lock.isRenewing = false
   }
 
-  /** A refusal does not say which record it means, so the halves are tried one after the other. */
+  /** Renews locks. A refusal does not say which record it means, so after one, each half of the locks is tried separately. */
   async #renew(session: ShareSession, wanted: readonly Lock[]): Promise<void> {
     const locks = wanted.filter((lock) => this.#has(lock) && !lock.isSending)
     if (locks.length === 0) return

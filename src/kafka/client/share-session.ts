@@ -38,24 +38,24 @@ interface Acknowledgement extends Place {
   stored?(isStored: boolean): void
 }
 
-/** Part of a response. */
+/** The error fields of a response, or of one of its partitions. */
 interface Outcome {
   readonly errorCode: number
   readonly errorMessage: string | undefined
 }
 
 const types = { gap: 0, accept: 1, release: 2, renew: 4 } as const
-/** Never more records than wanted. Older versions of Kafka send whole batches. */
+/** The `ShareAcquireMode` that never gives more records than wanted. Older versions of Kafka send whole batches. */
 const recordLimit = 1
 const bytesDefault = 8 * 1024 * 1024
-/** The records of a response are in memory together. Those beyond this many headers go back to the group. */
+/** The records of a response are in memory together, so their headers are limited. Records beyond the limit are released. */
 const responseHeadersMax = 1_000_000
-/** For servers that do not tell how long a lock lasts. */
+/** The lock time that is assumed if a server does not tell it. */
 const lockMsDefault = 30_000
 const lastEpoch = -1
 const epochMax = 0x7fff_ffff
 
-/** These refusals pass with a new session. */
+/** A new session cures these refusals. */
 const sessionCodes: readonly number[] = [
   errorCodes.shareSessionNotFound,
   errorCodes.invalidShareSessionEpoch,
@@ -115,8 +115,8 @@ export class ShareSession {
   }
 
   /**
-   * Resolves with whether the server has stored it. The caller often fetches in the same turn, and then one write of the server
-   * does both.
+   * Acknowledges a record, and resolves with whether the server has stored that. It is sent a turn later: the caller often
+   * fetches in the same turn, and then one write of the server does both.
    */
   acknowledge({ partition, offset }: Place, type: keyof typeof types): Promise<boolean> {
     return new Promise((stored) => {
@@ -127,12 +127,13 @@ export class ShareSession {
     })
   }
 
-  /** Resolves with the partitions in which the member now holds all of these records. */
+  /** Renews locks, and resolves with the partitions in which the member now holds all of these records. */
   async renew(places: readonly Place[]): Promise<ReadonlySet<number>> {
     const added = new Set(
       places.map(({ partition }) => partition).filter((each) => !this.#partitions.has(each)),
     )
-    // The server releases only the partitions of a session, and only a fetch begins one.
+    // New partitions are added to the session first. The server releases records only in the partitions of a session, and only a
+    // fetch begins one.
     if (added.size > 0) await this.fetch([...added], 0, 0)
     return await this.#acknowledge(
       places.map(({ partition, offset }) => ({ partition, offset, type: types.renew })),
@@ -149,7 +150,10 @@ export class ShareSession {
     await sent
   }
 
-  /** `request` collects the partitions whose acknowledgements the server has stored. */
+  /**
+   * Runs `request` unless the session has failed, and tells each acknowledgement its outcome. `request` collects the partitions
+   * whose acknowledgements the server has stored, which are also returned.
+   */
   async #send(
     acknowledgements: readonly Acknowledgement[],
     request: (storedIn: Set<number>) => Promise<void>,
@@ -168,7 +172,10 @@ export class ShareSession {
     return storedIn
   }
 
-  /** It does not wait for a pending fetch: the server acts on it at once, and only its response comes later. */
+  /**
+   * Sends acknowledgements without waiting for a pending fetch. The server acts on them at once, and only its response comes
+   * later.
+   */
   #acknowledge(acknowledgements: readonly Acknowledgement[]): Promise<ReadonlySet<number>> {
     return this.#send(acknowledgements, async (storedIn) => {
       const request = this.#header(acknowledgements, [])
@@ -201,7 +208,10 @@ export class ShareSession {
     return { groupId, memberId, shareSessionEpoch, isRenewAck, topics }
   }
 
-  /** Every refusal ends the session, except the one for a record that the member does not hold. */
+  /**
+   * Returns whether the outcome is a success. Every refusal ends the session, except the one for a record that the member does
+   * not hold.
+   */
   #isFine({ errorCode, errorMessage }: Outcome): boolean {
     const refusal = refusalOf(errorCode, `taking records of ${this.topic.name}`, errorMessage)
     if (refusal === undefined) return true
@@ -213,7 +223,10 @@ export class ShareSession {
     return false
   }
 
-  /** The response can have whole batches, with records of others. */
+  /**
+   * Adds the acquired records of a partition to `delivered`. The response has whole batches, which can contain records of other
+   * members.
+   */
   async #read(result: ShareFetchResponsePartition, delivered: DeliveredRecord[]): Promise<void> {
     const { partitionIndex: partition, acquiredRecords } = result
     const counts = new Map<number, number>()
@@ -249,7 +262,7 @@ export class ShareSession {
   }
 }
 
-/** Neighbours with the same type together. */
+/** Joins neighbouring offsets with the same type into ranges. */
 function batchesOf(acknowledgements: readonly Acknowledgement[]): AcknowledgementBatch[] {
   const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
   for (const { offset, type } of acknowledgements.toSorted((left, right) => left.offset - right.offset)) {

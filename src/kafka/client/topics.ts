@@ -67,7 +67,7 @@ export async function deleteTopic(client: KafkaClient, name: string): Promise<vo
   if (doubt === undefined) client.retireTopic(name, id)
 }
 
-/** `count` is the new number of partitions. */
+/** Raises the number of partitions of a topic to `count`. */
 export async function setPartitionCount(client: KafkaClient, name: string, count: number): Promise<void> {
   const topics = [{ name, count, assignments: undefined }]
   const request = { topics, timeoutMs: client.timeoutMs, validateOnly: false }
@@ -121,7 +121,7 @@ export async function topicConfiguration(
   })
 }
 
-/** Undefined restores the default. */
+/** Changes settings of a topic. The value undefined restores the default. */
 export async function configureTopic(
   client: KafkaClient,
   name: string,

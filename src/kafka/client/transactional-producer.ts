@@ -21,13 +21,15 @@ import {
 import { check, isRetriableError } from './refusals.ts'
 import { byTopic } from './topics.ts'
 
-/** The coordinator aborts a transaction after this time. So long the transaction of a dead program holds up its readers. */
+/**
+ * The coordinator aborts a transaction after this time. For that long, the transaction of a dead program holds up its readers.
+ */
 const transactionMsDefault = 30_000
-/** The client gives up after this part of it. */
+/** The client gives up after this share of the transaction timeout. */
 const openShare = 5 / 6
 /** The caller of a failed transaction waits at most this long for its abort. */
 const abortMsMax = 5_000
-/** A coordinator usually needs a few milliseconds to finish the last transaction. */
+/** The first retry comes early, because a coordinator usually needs only a few milliseconds to finish the last transaction. */
 const retries: BackoffPolicy = { firstMs: 2, maxMs: 500 }
 
 /** The coordinator no longer accepts the id or the epoch. */
@@ -37,7 +39,7 @@ const staleCodes: readonly number[] = [
   errorCodes.invalidProducerIdMapping,
 ]
 
-/** Or it has ended the transaction that a request belongs to. */
+/** The coordinator no longer accepts the producer, or has ended the transaction that a request belongs to. */
 const abortedCodes: readonly number[] = [
   ...staleCodes,
   errorCodes.invalidTxnState,
@@ -57,7 +59,7 @@ export interface TransactionalOptions extends Pick<PublisherOptions, 'compress'>
   readonly id: string
   /** Other programs may use the id. Once one of them has begun, this producer must never take the id back. */
   readonly isShared: boolean
-  /** Default: 30,000. */
+  /** The timeout of a transaction. Default: 30,000. */
   readonly transactionMs?: number
 }
 
@@ -78,7 +80,7 @@ export class TransactionalProducer {
   readonly #options: TransactionalOptions
   readonly #client: KafkaClient
   readonly #transactionMs: number
-  /** By kind and key. */
+  /** The node ids of the known coordinators, by kind and key. */
   readonly #coordinators = new Map<string, number>()
   readonly #partitionCounts = new Map<string, { readonly count: number; readonly atMs: number }>()
   #session: { readonly producer: ProducerIdentity; readonly publisher: Publisher } | undefined
@@ -97,8 +99,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * After `outcome-unknown`, all of it has happened or nothing; after other errors nothing. `session-expired`: the producer is
-   * fenced, or the generation of the offsets is over. The next call must wait for this one.
+   * Commits a transaction. After `outcome-unknown`, all of it has happened or nothing; after other errors nothing.
+   * `session-expired`: the producer is fenced, or the generation of the offsets is over. The next call must wait for this one.
    */
   async commit(transaction: Transaction): Promise<void> {
     const { time } = this.#client
@@ -150,7 +152,7 @@ export class TransactionalProducer {
     }
   }
 
-  /** If this fails, the next epoch or the timeout aborts the transaction. */
+  /** Aborts the open transaction. If this fails, the next epoch or the timeout does it. */
   async #abort(): Promise<void> {
     this.#needsEpoch = true
     await this.#renew(abortMsMax).catch((cause: unknown) => {
@@ -158,7 +160,7 @@ export class TransactionalProducer {
     })
   }
 
-  /** Partitions join a transaction before their first record, so they are chosen here. */
+  /** Chooses the partition of each record in advance, because partitions join a transaction before their first record. */
   async #place(records: Transaction['records']): Promise<PlacedRecord[]> {
     const nowMs = this.#client.time.monotonicMs()
     const counts = this.#partitionCounts
@@ -196,7 +198,7 @@ export class TransactionalProducer {
       if (step.status === 'fulfilled') continue
       if (isQuorateError(step.reason, 'topic-not-found')) this.#partitionCounts.clear()
       if (!isQuorateError(step.reason, 'outcome-unknown')) throw step.reason
-      // Whatever was stored, no commit follows.
+      // The outcome of the transaction is known all the same: whatever was stored, no commit follows.
       const cause = isQuorateError(step.reason.cause) ? step.reason.cause : step.reason
       throw new QuorateError('timeout', `the transaction was given up: ${cause.message}`, { cause })
     }
@@ -302,7 +304,7 @@ export class TransactionalProducer {
           ...this.#identity(),
           committed: false,
         })
-        // Nothing is open, or no longer for this producer.
+        // These codes mean that no transaction is open, or no longer for this producer.
         if (errorCode !== errorCodes.invalidTxnState && !staleCodes.includes(errorCode))
           this.#check(errorCode, 'the abort')
       })
