@@ -53,7 +53,7 @@ const refused = specialNetworks.flatMap(([text, kind]) => {
   const network = parseIpNetwork(text)
   return network === undefined ? [] : [{ network, kind }]
 })
-/** All public addresses of IPv6 are in it. */
+/** The network that contains all public IPv6 addresses, 2000::/3. */
 const publicIpv6: IpNetwork = { address: Uint8Array.from([0x20, ...new Uint8Array(15)]), prefixBits: 3 }
 
 /** Why no webhook may connect to this address. `allowed` are the networks that the operator allows besides public ones. */

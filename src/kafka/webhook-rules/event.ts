@@ -3,7 +3,10 @@ import type { KafkaRecord, NewRecord, RecordHeader } from '../codec/index.ts'
 
 /** A record on its way to an endpoint. */
 export interface WebhookEvent {
-  /** The same for each attempt, on each node, and from the dead letters. So a receiver recognises what it has already. */
+  /**
+   * The id is the same for each attempt, on each node, and in a replay of dead letters. So a receiver recognises what it has
+   * already.
+   */
   readonly id: string
   /** The position of the record in the topic of the webhook, also if it comes from the dead letters. */
   readonly source: RecordPlace
@@ -16,7 +19,7 @@ export interface RecordPlace {
   readonly offset: number
 }
 
-/** Servers refuse requests with long headers, and the event would never be delivered. */
+/** A longer key gets no header: servers refuse requests with long headers, and the event would never be delivered. */
 const keyBytesMax = 1_024
 
 /** The last headers of a dead letter, in this order. */
@@ -29,7 +32,7 @@ const deadLetterHeaders = [
   'webhook-problem',
 ]
 
-/** `topicId` distinguishes the topic from a later one with the same name. */
+/** Returns the event of a record. `topicId` distinguishes the topic from a later one with the same name. */
 export function eventFromRecord(record: KafkaRecord, source: RecordPlace, topicId: string): WebhookEvent {
   return { id: `${topicId}-${source.partition}-${source.offset}`, source, record }
 }

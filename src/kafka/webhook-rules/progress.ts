@@ -9,17 +9,17 @@ export interface Progress {
   readonly problem: string
 }
 
-/** Offsets with longer metadata are refused. */
+/** A problem is cut to this length, because an offset with long metadata is refused. */
 const problemLengthMax = 500
 const lostPrefix = /^(\d{1,15}) lost; /
 
-/** `lostCount` is that of `readLostCount`. */
+/** Returns the metadata for a committed offset. `lostCount` is the number that `readLostCount` returned. */
 export function progressText({ attempts, problem }: Progress, lostCount: number): string {
   const text = problem === '' ? 'ok' : `${attempts} failed: ${problem.slice(0, problemLengthMax)}`
   return lostCount === 0 ? text : `${lostCount} lost; ${text}`
 }
 
-/** Undefined if the offset was committed by somebody else, such as `quorate group reset`. */
+/** Reads what `progressText` wrote. Undefined if the offset was committed by somebody else, such as `quorate group reset`. */
 export function readProgress(metadata: string): Progress | undefined {
   const text = metadata.replace(lostPrefix, '')
   if (text === 'ok') return { attempts: 0, problem: '' }

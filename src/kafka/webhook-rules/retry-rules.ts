@@ -47,7 +47,9 @@ export function problemOf(failure: Outcome): string {
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 
-/** The header has seconds or a date (RFC 9110, section 10.2.3). 0 for everything else. */
+/**
+ * Returns the delay that a Retry-After header asks for, in seconds or as a date (RFC 9110, section 10.2.3); 0 for any other text.
+ */
 function retryAfterMs(text: string, nowMs: number): number {
   if (/^\d{1,9}$/.test(text)) return Number(text) * 1_000
   const [, day, month = '', year, hours, minutes, seconds] =
@@ -58,7 +60,7 @@ function retryAfterMs(text: string, nowMs: number): number {
   return Math.max(0, dateSeconds * 1_000 - nowMs)
 }
 
-/** Counts years from March on, so that the leap day is the last one. */
+/** Returns the days from 1970-01-01 to a date. It counts years from March on, so that the leap day is the last day of a year. */
 function daysSince1970(year: number, month: number, day: number): number {
   const marchYear = month > 2 ? year : year - 1
   const leapDays = Math.floor(marchYear / 4) - Math.floor(marchYear / 100) + Math.floor(marchYear / 400)

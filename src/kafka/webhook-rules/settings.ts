@@ -7,19 +7,19 @@ export const webhookStates = ['running', 'paused', 'gone'] as const
 export type WebhookState = (typeof webhookStates)[number]
 
 export interface Webhook {
-  /** That of its consumer group. */
+  /** The name of its consumer group. */
   readonly name: string
   readonly topic: string
   readonly url: string
-  /** Events have a signature for each. */
+  /** The signing keys. Events have a signature for each. */
   readonly keys: readonly Uint8Array[]
   readonly state: WebhookState
   readonly contentType: string
   readonly timeoutMs: number
-  /** In flight for each partition. With more than one, only events with the same key keep their order. */
+  /** The most requests in flight for each partition. With more than one, only events with the same key keep their order. */
   readonly requests: number
   readonly retry: RetrySettings
-  /** By partition of the dead letters: those before this offset are delivered again. */
+  /** For each partition of the dead-letter topic, the offset before which dead letters are delivered again. */
   readonly replayEnds: readonly number[]
 }
 
@@ -59,7 +59,7 @@ export function replayEndsFrom(text: string): readonly number[] | undefined {
   return /^\d{1,15}(?:,\d{1,15})*$/.test(text) ? text.split(',').map(Number) : undefined
 }
 
-/** Topics have shorter names than groups, and fewer characters. */
+/** The name of a webhook becomes part of a topic's name, and topics allow shorter names and fewer characters than groups. */
 const nameLengthMax = 200
 
 /** Why no webhook can have this name. */

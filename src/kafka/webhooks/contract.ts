@@ -39,7 +39,9 @@ export interface WebhookDirectory {
   topic(name: string): WebhookTopic | undefined
   /** Why the owner of the webhook may not do this now; undefined if it may. The connections themselves may do everything. */
   ownerProblem(webhook: string, operation: 'read' | 'write', topic: string): string | undefined
-  /** Resolves when `ownerProblem` knows every acknowledged change. Errors: `no-leader`, `stopped`. Default: it always does. */
+  /**
+   * Resolves when `ownerProblem` knows every acknowledged change. Errors: `no-leader`, `stopped`. Default: it always knows them.
+   */
   confirmPermissions?(): Promise<void> | undefined
   /** Sets the state of this webhook to `gone`, unless it has another URL or was deleted meanwhile. */
   disable(webhook: string, url: string): Promise<void>
@@ -52,7 +54,7 @@ export interface WebhookEnvironment {
   readonly network: Network
   /** The addresses of the servers of the cluster, this one first. */
   readonly brokers: readonly Address[]
-  /** Called for each connection to them. Undefined: no login is needed. */
+  /** Returns the login for each connection to these servers, or undefined if none is needed. */
   login?(): ClientLogin | undefined
   readonly directory: WebhookDirectory
   readonly endpoints: EndpointClient
@@ -64,7 +66,7 @@ export interface WebhookEnvironment {
 /** The counters of one webhook on this node since its start. */
 export interface WebhookCounts {
   delivered: number
-  /** Attempts, also those that were retried with success. */
+  /** Failed attempts, including those whose event was delivered later. */
   failed: number
   deadLetters: number
   /** Offsets that were deleted before their delivery. */

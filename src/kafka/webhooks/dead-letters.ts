@@ -2,7 +2,10 @@ import { isQuorateError } from '../../base/util/index.ts'
 import { createTopic, type KafkaClient, Producer } from '../client/index.ts'
 import type { NewRecord } from '../codec/index.ts'
 
-/** Dead letters wait for somebody to look at them. They can be longer than the records that they contain. */
+/**
+ * The settings of a dead-letter topic. Its records never expire, because they wait for somebody to look at them, and they can be
+ * longer than the originals.
+ */
 const configuration: ReadonlyMap<string, string> = new Map([
   ['retention.ms', '-1'],
   ['max.message.bytes', '8000000'],
@@ -27,7 +30,7 @@ export class DeadLetters {
       producer.add(record)
       await producer.flush()
     } catch (error) {
-      // A producer that failed stays so.
+      // A producer that has failed stays so, and the next call opens a new one.
       this.#producer = undefined
       throw error
     }

@@ -31,7 +31,7 @@ import { Session } from './session.ts'
 
 const clientTimeoutMs = 10_000
 const retryMs = 1_000
-/** When the node stops or the group is divided anew, requests in flight have this long to end. */
+/** When the node stops or the group rebalances, requests in flight have this long to end. */
 const endGraceMs = 2_000
 /** A webhook whose owner has just lost a permission looks again after this time, until it is stopped. */
 const forbiddenMs = 100
@@ -43,9 +43,9 @@ export interface DeliveryPlan {
   readonly webhook: Webhook
   readonly topic: string
   readonly topicId: string
-  /** With another one, the group must be divided anew. */
+  /** The number of partitions. When it changes, the group must rebalance. */
   readonly partitionCount: number
-  /** The end offsets of the delivery, by partition. Undefined: never. */
+  /** The offsets at which the delivery ends, by partition. Undefined: it never ends. */
   readonly ends: readonly number[] | undefined
 }
 
@@ -89,13 +89,13 @@ export class Delivery {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#stopping.resolve(undefined)
-    // Without a coordinator, it cannot leave.
+    // The wait is limited, because the member cannot leave without a coordinator.
     await within(this.#environment.time, stopMsMax, this.#ended)
     this.#client.close()
     await this.#ended
   }
 
-  /** Never rejects. */
+  /** Joins and delivers until `stop`. It never rejects. */
   async #run(): Promise<void> {
     const { time, logger } = this.#environment
     const { group, topic, webhook } = this.#plan
@@ -103,7 +103,7 @@ export class Delivery {
     while (!this.#isStopped) {
       this.#stopping = Promise.withResolvers()
       try {
-        // Joining takes as long as the slowest of the other members.
+        // A stop does not wait for the join, which takes as long as the slowest of the other members.
         const generation = await Promise.race([this.#join(member), this.#stopping.promise])
         if (generation !== undefined) await this.#deliver(generation)
       } catch (error) {
@@ -117,14 +117,17 @@ export class Delivery {
     await within(time, endGraceMs, member.leave()).catch(() => undefined)
   }
 
-  /** Nothing divides the group anew for a partition that this member leaves out, so its client must know them all first. */
+  /**
+   * Joins once the client knows all partitions of the plan. If this member assigned them and left one out, nothing would cause
+   * another rebalance.
+   */
   async #join(member: GroupMember): Promise<Generation> {
     const { topic, partitionCount } = this.#plan
     await this.#client.byLeader([{ topic, partition: partitionCount - 1 }])
     return await member.join()
   }
 
-  /** Delivers until the group is divided anew. */
+  /** Delivers until the group rebalances. */
   async #deliver(generation: Generation): Promise<void> {
     const { time, logger, decompress } = this.#environment
     const { group, topic } = this.#plan
@@ -157,7 +160,7 @@ export class Delivery {
     const [committed, starts, problem] = await Promise.all([
       committedOffsets(this.#client, group),
       findOffsets(this.#client, partitions, offsetAt.start),
-      // Users learn that an endpoint is refused before there is an event.
+      // The addresses are checked here, so that users learn that an endpoint is refused before there is an event.
       within(time, webhook.timeoutMs, checkedAddresses(this.#environment, webhook.url)).then(
         (found) => (found === undefined ? 'the name servers do not answer in time' : ''),
         (error: unknown) => (error instanceof Error ? error.message : String(error)),
@@ -193,7 +196,7 @@ export class Delivery {
         attempts: 0,
         problem: '',
       }
-      // The problem of an earlier refusal may have passed.
+      // A problem without failed attempts came from an earlier check of the addresses, so the present check replaces it.
       const progress = before.attempts > 0 && problem === '' ? before : { attempts: before.attempts, problem }
       if (progress.problem !== '') this.#counts.problem = progress.problem
       const end = ends === undefined ? Number.POSITIVE_INFINITY : (ends[partition] ?? 0)
@@ -216,14 +219,14 @@ export class Delivery {
     return known ?? eventFromRecord(record, record, topicId)
   }
 
-  /** No request begins after `end`, and none goes on after `late`. */
+  /** Makes one attempt. No request begins after `end` is aborted, and none goes on after `late` is. */
   async #send(event: WebhookEvent, end: AbortSignal, late: AbortSignal): Promise<Outcome> {
     const { time, directory } = this.#environment
     const { webhook, topic } = this.#plan
     const stopped = { problem: 'the delivery was stopped' }
     if (!(await this.#slots.take(webhook.name, end))) return stopped
     try {
-      // This is no failed attempt, which would make the event a dead letter.
+      // A missing permission is awaited. As a failed attempt, it would make the event a dead letter.
       while (directory.ownerProblem(webhook.name, 'read', topic) !== undefined) {
         await sleep(time, forbiddenMs)
         if (end.aborted) return stopped

@@ -4,20 +4,22 @@ import { copyRecord } from '../codec/index.ts'
 import type { Progress } from '../webhook-rules/index.ts'
 import { type EventParts, PendingEvent } from './pending-event.ts'
 
-/** Above it, the lane wants no more records until half of them have begun. */
+/** Above this size of queued records, the lane wants no more until half of them have begun. */
 const queuedBytesMax = 256 * 1024
-/** Above it, the lane wants no more records until some events are settled. */
+/** Above this size of pending events, the lane wants no more records until some are settled. */
 const pendingBytesMax = 16 * 1024 * 1024
 /** The memory of a record or a header besides its bytes. */
 const overheadBytes = 200
-/** Keys that begin with the same bytes, this many, count as one. That only keeps more events in their order. */
+/**
+ * Only this many bytes of a key are compared. Keys that differ later count as one, which only keeps more events in their order.
+ */
 const comparedKeyBytesMax = 1_024
 /** This many events can be settled before an earlier one that fails. After a crash, these are sent again. */
 const aheadMax = 1_000
 
 interface Queued {
   readonly record: ReceivedRecord
-  /** Events with the same key keep their order. Undefined: none. */
+  /** The key of the record; events with the same one keep their order. Undefined if it has none. */
   readonly key: string | undefined
 }
 
@@ -41,7 +43,7 @@ export class Lane {
   /** Records from this offset on are not for this lane. */
   readonly #end: number
   readonly #parts: EventParts
-  /** In the order of their offsets. */
+  /** The records that have not begun, in the order of their offsets. */
   #queue: Queued[] = []
   #queuedBytes = 0
   /** Events that have begun and are not settled, by offset. */
@@ -54,8 +56,8 @@ export class Lane {
   /** The progress of the first event, from the node that had it before. */
   #inherited: Progress | undefined
   /**
-   * `add` and `skipTo` are called for everything from `next` on, without a gap. The lane ends that when it has no room; the
-   * caller begins it again.
+   * While it is true, the caller passes everything from `next` on to `add` and `skipTo`, without a gap. The lane clears it when
+   * it has no room, and the caller sets it again.
    */
   isReading = false
   #blocked: string | undefined
@@ -79,7 +81,7 @@ export class Lane {
     this.#inherited = start.progress
   }
 
-  /** The first record that is not settled. */
+  /** The offset of the first record that is not settled. */
   get position(): number {
     return Math.min(this.#queue[0]?.record.offset ?? this.#next, ...this.#pending.keys())
   }
@@ -97,7 +99,7 @@ export class Lane {
     return this.#inherited ?? noProgress
   }
 
-  /** It has room, but nobody reads for it. */
+  /** Whether the lane has room, but nobody reads for it. */
   get needsReader(): boolean {
     return !this.isReading && this.wantsRecords
   }
@@ -108,13 +110,13 @@ export class Lane {
     return this.#queuedBytes <= (this.isReading ? queuedBytesMax : queuedBytesMax / 2)
   }
 
-  /** No event can begin for a while. */
+  /** Whether no event can begin for a while, because all allowed requests wait long for their next attempt. */
   get #isResting(): boolean {
     const pending = [...this.#pending.values()]
     return pending.length >= this.#parts.webhook.requests && pending.every(({ event }) => event.isResting)
   }
 
-  /** The lane keeps copies: the records are views of a whole response or of a borrowed batch. */
+  /** Queues copies of the records, because these are views of a whole response or of a borrowed batch. */
   add(records: readonly ReceivedRecord[]): void {
     if (!this.wantsRecords) this.isReading = false
     if (!this.isReading) return
@@ -122,7 +124,7 @@ export class Lane {
       const { offset, key } = record
       if (offset >= this.#end) break
       this.#next = offset + 1
-      // These were read before.
+      // These events were read before, and have begun already.
       if (this.#pending.has(offset) || this.#ahead.has(offset)) continue
       this.#queue.push({
         record: copyRecord(record),
@@ -133,14 +135,16 @@ export class Lane {
     this.#begin()
   }
 
-  /** There are no records for consumers before this offset, except for those that were added. */
+  /** Notes that there are no records for consumers before this offset, except for those that were added. */
   skipTo(offset: number): void {
     if (!this.isReading || offset <= this.#next) return
     this.#next = Math.min(offset, this.#end)
     this.#parts.changed()
   }
 
-  /** The records after the queue cannot be delivered. Users see why, and can move the group. */
+  /**
+   * Stops reading, because the records after the queue cannot be delivered. Users see `problem`, and can move the group's offset.
+   */
   block(problem: string): void {
     this.#blocked = problem
     this.isReading = false
@@ -190,7 +194,7 @@ export class Lane {
     this.#parts.changed()
   }
 
-  /** An event that is not settled keeps its place, so that nobody commits an offset after it. */
+  /** Called when an event has ended. One that is not settled stays pending, so that nobody commits an offset after it. */
   #ended(offset: number, isSettled: boolean): void {
     if (!isSettled) return
     this.#pendingBytes -= this.#pending.get(offset)?.bytes ?? 0

@@ -8,15 +8,15 @@ import {
   type WebhookEvent,
 } from '../webhook-rules/index.ts'
 
-/** Longer waits are rests. */
+/** An event that waits longer than this for its next attempt counts as resting. */
 const waitMsMax = 10_000
-/** After a failure in the cluster. */
+/** The pause after the cluster has failed to store a dead letter or to disable the webhook. */
 const ownRetryMs = 5_000
 
 export interface EventParts {
   readonly webhook: Webhook
   readonly time: Time
-  /** At least 0 and below 1. */
+  /** Returns a random number that is at least 0 and below 1. */
   random(): number
   eventOf(record: ReceivedRecord): WebhookEvent
   send(event: WebhookEvent): Promise<Outcome>
@@ -24,7 +24,7 @@ export interface EventParts {
   giveUp(event: WebhookEvent, attempts: number, problem: string): Promise<void>
   /** Resolves when no node delivers for this webhook any more. */
   disable(): Promise<void>
-  /** `progress` or `isResting` has changed. */
+  /** Called when `progress` or `isResting` has changed. */
   changed(): void
 }
 
@@ -33,7 +33,7 @@ export class PendingEvent {
   readonly #parts: EventParts
   readonly #record: ReceivedRecord
   progress: Progress
-  /** It needs nothing but time for the next seconds, or for hours. */
+  /** The event waits for its next attempt for longer than `waitMsMax`, perhaps for hours. */
   isResting = false
   #isStopped = false
   /** Ends the present wait for the next attempt. */
@@ -45,13 +45,16 @@ export class PendingEvent {
     this.progress = progress
   }
 
-  /** `settle` then resolves soon: when the present attempt has ended. */
+  /** Makes `settle` resolve as soon as the present attempt has ended. */
   stop(): void {
     this.#isStopped = true
     this.#endWait?.()
   }
 
-  /** False: it was stopped, and remains for whoever delivers this partition later. Never rejects. */
+  /**
+   * Makes attempts until the event is settled, and returns true. False: it was stopped, or the webhook was disabled, and the
+   * event remains for whoever delivers this partition later. Never rejects.
+   */
   async settle(): Promise<boolean> {
     const { webhook, time, random, send, eventOf, giveUp, disable } = this.#parts
     while (!this.#isStopped) {

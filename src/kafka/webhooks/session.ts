@@ -4,9 +4,9 @@ import { commitOffsets, type KafkaClient, type ReadOptions, RecordReader } from 
 import { progressText } from '../webhook-rules/index.ts'
 import type { Lane } from './lane.ts'
 
-/** Events that were settled since the last commit are sent again after a crash. */
+/** Settled events are committed after this delay. Those since the last commit are sent again after a crash. */
 const commitDelayMs = 200
-/** A slow endpoint needs few records at a time, and there can be many webhooks. */
+/** Reads are small: a slow endpoint needs few records at a time, and there can be many webhooks. */
 const partitionBytesMax = 64 * 1024
 /**
  * How long servers wait for new records. It is long when there is nothing else to do, because there can be hundreds of webhooks.
@@ -35,7 +35,7 @@ export class Session {
   #commitTimer: Timer | undefined
   #committing: Promise<void> | undefined
   #reader: RecordReader | undefined
-  /** The lanes that it reads for, by partition. */
+  /** The lanes for which the session reads, by partition. */
   readonly #reading = new Map<number, Lane>()
   #woken = Promise.withResolvers<void>()
   #isEnded = false
@@ -45,7 +45,7 @@ export class Session {
     this.#lanes = lanes
   }
 
-  /** A lane has settled an event, waits, or wants records again. */
+  /** Called when a lane has settled an event, waits, or wants records again. It schedules a commit, and adapts the reader. */
   changed(): void {
     this.#commitTimer ??= this.#parts.time.startTimer(commitDelayMs, () => {
       this.#committing = this.#commit()
@@ -53,7 +53,7 @@ export class Session {
     if (!this.#isReaderRight()) this.#wake()
   }
 
-  /** `read` then ends. */
+  /** Makes `read` end. */
   end(): void {
     this.#isEnded = true
     this.#wake()
@@ -79,7 +79,7 @@ export class Session {
     }
   }
 
-  /** Ends when other lanes want records than at the start. */
+  /** Reads for these lanes, until the set of lanes that want records changes. */
   async #readFor(lanes: ReadonlyMap<number, Lane>): Promise<void> {
     const { client, topic, decompress } = this.#parts
     const positions = [...lanes.values()].map(({ partition, next }) => ({ topic, partition, offset: next }))
@@ -93,7 +93,7 @@ export class Session {
     this.#reader = reader
     for await (const records of reader.read()) {
       const [first] = records
-      // Only now is everything before these positions in the lanes.
+      // Lanes skip only at the end of a response, when all records before these positions have been added.
       if (first === undefined)
         for (const { partition, offset } of reader.positions) lanes.get(partition)?.skipTo(offset)
       else lanes.get(first.partition)?.add(records)
@@ -101,7 +101,7 @@ export class Session {
     }
   }
 
-  /** It would read in vain for a lane that has no room or waits. */
+  /** Whether the reader serves exactly the lanes that want records. It would read in vain for one that has no room or waits. */
   #isReaderRight(): boolean {
     return this.#lanes.every(
       (lane) => !lane.needsReader && lane.isReading === this.#reading.has(lane.partition),
@@ -117,7 +117,7 @@ export class Session {
     await this.#commit()
   }
 
-  /** Never rejects. */
+  /** Commits the positions that have changed. It never rejects. */
   async #commit(): Promise<void> {
     const { client, group, committer, logger } = this.#parts
     const positions = this.#uncommitted()
@@ -125,7 +125,7 @@ export class Session {
       if (positions.length > 0) await commitOffsets(client, group, positions, committer)
       for (const position of positions) this.#committed.set(position.partition, JSON.stringify(position))
     } catch (error) {
-      // The group was divided anew. The next owner of these partitions begins at the last commit.
+      // The group has rebalanced. The next owner of these partitions begins at the last commit.
       if (isQuorateError(error, 'session-expired')) this.end()
       else logger.log('warn', 'webhook-not-committed', { group, cause: String(error) })
     }

@@ -4,7 +4,10 @@ import type { WebhookCounts, WebhookEnvironment } from './contract.ts'
 import { Delivery, type DeliveryPlan } from './delivery.ts'
 import { RequestSlots } from './request-slots.ts'
 
-/** Each one has a few connections to the servers. Further ones, in the order of their names, wait. */
+/**
+ * At most this many webhooks are delivered, because each has a few connections to the servers. Further ones, in the order of
+ * their names, wait.
+ */
 const webhookCountMax = 200
 const requestLimits = { shared: 256, perWebhookMax: 16 }
 /** How often topics and permissions are looked at. A new topic, partition or permission is noticed this much later. */
@@ -21,10 +24,10 @@ interface Running {
 export class Webhooks {
   readonly #environment: WebhookEnvironment
   readonly #slots = new RequestSlots(requestLimits)
-  /** By consumer group. */
+  /** The deliveries of this node, by consumer group. */
   readonly #running = new Map<string, Running>()
   readonly #counts = new Map<string, WebhookCounts>()
-  /** Why the owners may not run them, by consumer group, as of the last update. */
+  /** By consumer group, why its owner may not run the webhook, as of the last update. */
   #forbidden: ReadonlyMap<string, string> = new Map()
   #timer: Timer | undefined
   /** By the name of each webhook that is not paused: why no node delivers for it, if that is so. */
@@ -37,7 +40,7 @@ export class Webhooks {
     this.update()
   }
 
-  /** By name, for all webhooks that this node has delivered for. */
+  /** The counters of all webhooks that this node has delivered for, by name. */
   get counts(): ReadonlyMap<string, Readonly<WebhookCounts>> {
     return this.#counts
   }
@@ -75,7 +78,7 @@ export class Webhooks {
     await Promise.all([...this.#running.values()].map(({ delivery }) => delivery.stop()))
   }
 
-  /** The next update may start it again, but not before its member has left the group. */
+  /** Stops a delivery. The next update may start it again, but not before its member has left the group. */
   #stop(group: string, running: Running): void {
     if (running.isStopping) return
     running.isStopping = true
@@ -100,7 +103,7 @@ export class Webhooks {
     const forbidden = new Map<string, string>()
     this.#obstacles = new Map()
     for (const { replayEnds, ...rest } of webhooks.slice(0, webhookCountMax)) {
-      // A replay does not interrupt the other delivery.
+      // The plan leaves out `replayEnds`, so that a replay does not restart the normal delivery.
       const webhook = { ...rest, replayEnds: [] }
       const add = (group: string, name: string, ends: readonly number[] | undefined): void => {
         const topic = directory.topic(name)
