@@ -229,7 +229,7 @@ export function send(core: Core, to: { readonly id: NodeId; readonly address: st
 }
 
 /** Pings a suspected member, and only tells it that it is suspected. Its ack refutes that. */
-export function confront(core: Core, member: Member): void {
+export function pingSuspect(core: Core, member: Member): void {
   const { id, address: to } = member.record
   const piggybacks: Piggyback[] = [{ kind: 'record', record: member.record }]
   const ping = address(core, id, { kind: 'ping', sequence: takeSequence(core) })

@@ -4,7 +4,15 @@
 import { assert, compareIds, type NodeId, noNode } from '../../base/util/index.ts'
 import { accusersMax } from './codec.ts'
 import type { Entry, MemberRecord, MemberState } from './contract.ts'
-import { type Core, changeSlowness, confront, emit, type Member, memberOf, type Suspicion } from './core.ts'
+import {
+  type Core,
+  changeSlowness,
+  pingSuspect,
+  emit,
+  type Member,
+  memberOf,
+  type Suspicion,
+} from './core.ts'
 import { EntryTable } from './entries.ts'
 import { GapHistory } from './gaps.ts'
 import { urgency } from './piggyback.ts'
@@ -75,7 +83,7 @@ export function endSuspicions(core: Core): void {
     if (!suspicion.isLast) {
       suspicion.isLast = true
       suspicion.deadlineMs = core.nowMs + core.options.timings.pingTimeoutMs * (core.slowness + 1)
-      confront(core, member)
+      pingSuspect(core, member)
       continue
     }
     end(core, member, { ...member.record, status: 'failed', accusers: [], endedSeconds: 0 })

@@ -140,7 +140,7 @@ export class SnapshotWriter<Result> {
   /** Since when a snapshot is wanted, but cannot be made, because no entry follows the last one. */
   #idleSinceMs: number | undefined
   /** `lastIndex` when the older snapshot was last given up. */
-  #crampedIndex: number | undefined
+  #olderDroppedIndex: number | undefined
 
   constructor(options: SnapshotWriterOptions<Result>) {
     this.#options = options
@@ -265,13 +265,13 @@ export class SnapshotWriter<Result> {
    */
   #giveUpOlder(): boolean {
     const { snapshots, flusher } = this.#options
-    if (this.#crampedIndex === this.lastIndex) return false
+    if (this.#olderDroppedIndex === this.lastIndex) return false
     const [newest] = snapshots.list()
     if (newest !== undefined && flusher.durableIndex < newest.mark.end.index) {
       flusher.flush()
       return false
     }
-    this.#crampedIndex = this.lastIndex
+    this.#olderDroppedIndex = this.lastIndex
     if (newest !== undefined) this.#run(this.#keepOnly(newest))
     return true
   }
