@@ -98,11 +98,14 @@ function evenOutCounts(leaders: readonly Leader[]): boolean {
     transfers.set(first, undefined)
     const reached = [first]
     for (const to of reached) {
-      const offers = to.leaderships.filter(({ holder }) => holder !== undefined && holder.count > first.count + 1)
+      const offers = to.leaderships.filter(
+        ({ holder }) => holder !== undefined && holder.count > first.count + 1,
+      )
       const best = lowest(offers, (leadership) => rankOfOffer(leadership, to))
       if (best !== undefined) {
         give(best, to)
-        for (let transfer = transfers.get(to); transfer !== undefined; transfer = transfers.get(transfer.to)) give(transfer.leadership, transfer.to)
+        for (let transfer = transfers.get(to); transfer !== undefined; transfer = transfers.get(transfer.to))
+          give(transfer.leadership, transfer.to)
         return true
       }
       for (const leadership of to.leaderships) {

@@ -101,7 +101,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#rpc = deps.sharedRpc ?? new RpcEndpoint({ ...context, seed: context.incarnation.low })
     const [rpc, raft] = [this.#rpc, this.#raft]
     const change = asLeader(raft, (request) => this.changes.handleRequest(request))
-    rpc.handle('node', (request) => (isReplicaRequest(request) ? this.votes.respond(request) : change(request)))
+    rpc.handle('node', (request) =>
+      isReplicaRequest(request) ? this.votes.respond(request) : change(request),
+    )
     this.changes = new MemberChanges({
       ...context,
       applied: this.#state.members,

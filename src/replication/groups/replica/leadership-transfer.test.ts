@@ -82,23 +82,28 @@ interface DegradedCase {
   readonly group?: number
 }
 
-const degradedCases: readonly (readonly [claim: string, given: DegradedCase, attempts: readonly string[]])[] = [
-  ['a degraded leader hands over, and tries ever more rarely', { severities: [1, 0, 0] }, ['2 at 2', '2 at 6']],
-  ['its next group goes to the next node', { severities: [1, 0, 0], group: 3 }, ['3 at 2', '3 at 6']],
-  ['the preferred node comes first', { severities: [1, 0, 0], preferred: 3n }, ['3 at 2', '3 at 6']],
-  ['another degraded node is passed over', { severities: [2, 1, 0], preferred: 2n }, ['3 at 2', '3 at 6']],
-  ['so is one that is behind', { severities: [1, 0, 0], behind: 2n }, ['3 at 2', '3 at 6']],
-  ['and one without clients', { severities: [1, 0, 0], unserving: 2n }, ['3 at 2', '3 at 6']],
-  ['and one that leaves the group', { severities: [1, 0, 0], leaving: 2n }, ['3 at 2', '3 at 6']],
-  ['a node that is less degraded will do', { severities: [2, 2, 1] }, ['3 at 2', '3 at 6']],
-  ['a degraded node does not get its group back', { severities: [0, 1, 0], preferred: 2n }, []],
+const degradedCases: readonly (readonly [claim: string, given: DegradedCase, attempts: readonly string[]])[] =
   [
-    'unless the leader has no clients',
-    { severities: [0, 1, 0], preferred: 2n, unserving: 1n },
-    ['2 at 2', '2 at 6'],
-  ],
-  ['among nodes that are alike, nothing moves', { severities: [1, 1, 1], preferred: 2n }, []],
-]
+    [
+      'a degraded leader hands over, and tries ever more rarely',
+      { severities: [1, 0, 0] },
+      ['2 at 2', '2 at 6'],
+    ],
+    ['its next group goes to the next node', { severities: [1, 0, 0], group: 3 }, ['3 at 2', '3 at 6']],
+    ['the preferred node comes first', { severities: [1, 0, 0], preferred: 3n }, ['3 at 2', '3 at 6']],
+    ['another degraded node is passed over', { severities: [2, 1, 0], preferred: 2n }, ['3 at 2', '3 at 6']],
+    ['so is one that is behind', { severities: [1, 0, 0], behind: 2n }, ['3 at 2', '3 at 6']],
+    ['and one without clients', { severities: [1, 0, 0], unserving: 2n }, ['3 at 2', '3 at 6']],
+    ['and one that leaves the group', { severities: [1, 0, 0], leaving: 2n }, ['3 at 2', '3 at 6']],
+    ['a node that is less degraded will do', { severities: [2, 2, 1] }, ['3 at 2', '3 at 6']],
+    ['a degraded node does not get its group back', { severities: [0, 1, 0], preferred: 2n }, []],
+    [
+      'unless the leader has no clients',
+      { severities: [0, 1, 0], preferred: 2n, unserving: 1n },
+      ['2 at 2', '2 at 6'],
+    ],
+    ['among nodes that are alike, nothing moves', { severities: [1, 1, 1], preferred: 2n }, []],
+  ]
 
 for (const [
   claim,
