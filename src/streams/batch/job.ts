@@ -155,7 +155,8 @@ class Participant {
     await steps.journal.read('stable')
     if (hasEnded(run)) return
     if (this.#failure !== undefined) throw this.#failure.error
-    if (this.#election?.failure !== undefined && !canRetry(this.#election.failure)) throw this.#election.failure
+    if (this.#election?.failure !== undefined && !canRetry(this.#election.failure))
+      throw this.#election.failure
     if (run.last.kind === 'opened') {
       this.#report('preparing', [])
       if (this.#election?.isElected) return await steps.prepare(run)

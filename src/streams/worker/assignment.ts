@@ -80,7 +80,9 @@ function assignStage(tasks: readonly string[], members: readonly WorkerTasks[]):
   // The first workers in this order get one task more than the others.
   const places = members
     .map((member) => ({ member, room: share, claim: 2 * hasSpare(member.running) + hasSpare(member.stored) }))
-    .sort((left, right) => left.member.assigned.length - right.member.assigned.length || right.claim - left.claim)
+    .sort(
+      (left, right) => left.member.assigned.length - right.member.assigned.length || right.claim - left.claim,
+    )
   for (const place of places.slice(0, tasks.length % members.length)) place.room++
   const left = new Set(tasks)
   const deal = (isWanted: (member: WorkerTasks, task: string) => boolean): void => {
