@@ -37,7 +37,9 @@ function readLine(text: string): Omit<AclFileUser, 'line'> | Refusal {
   const args = [name, 'reset', ...words.flatMap(withAdministration)]
   const read = readSetUser(args)
   if ('error' in read) return read
-  const passwords = new Map([...passwordsIn(read.rules)].map((password) => [password, standInFor(password)]))
+  const passwords = new Map(
+    [...passwordsIn(read.rules)].map((password) => [password, placeholderFor(password)]),
+  )
   const user = userAfter(undefined, read.rules, passwords)
   if ('error' in user) return user
   return excessOf(user) ?? { name: read.name, args, isOpen: user.isOn && user.isNopass }
@@ -52,6 +54,6 @@ function withAdministration(word: string): readonly string[] {
 }
 
 /** Returns a cheap placeholder for a hashed password. The dry run in `readLine` only needs to tell passwords apart. */
-function standInFor(password: string): HashedPassword {
+function placeholderFor(password: string): HashedPassword {
   return { hash: `>${password}`, credentials: { bcrypt: password } }
 }

@@ -115,7 +115,7 @@ export class Machine {
    * each Lua call is its own JavaScript call site, where V8 can inline the callee.
    */
   callable(callee: Value): LuaFunction {
-    return typeof callee === 'function' ? callee : this.#standIn(callee)
+    return typeof callee === 'function' ? callee : this.#viaMetamethod(callee)
   }
 
   /** Begins a call once its arguments are evaluated. Returns the last of them. */
@@ -198,7 +198,7 @@ export class Machine {
   }
 
   /** Returns a function that calls a value that is no function through its metamethod `__call`. */
-  #standIn(callee: Value): LuaFunction {
+  #viaMetamethod(callee: Value): LuaFunction {
     return (...values) => {
       const [method, site] = [this.metamethod(callee, '__call'), this.stack.siteAt(1)]
       if (typeof method !== 'function') throw errorAt(site, `attempt to call ${describe(callee, site, 1)}`)

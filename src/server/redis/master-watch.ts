@@ -82,7 +82,7 @@ export class MasterWatch implements Sentinel {
     const { self, number, location } = consistent.routes
     const { leader, term } = location
     const isLed = leader !== noNode && isReachable(leader)
-    // The cached health could call a new leader down, and clients would go to a stand-in.
+    // The cached health could call a new leader down, and clients would be sent to another node.
     const usable = ({ all }: Endpoints): readonly Endpoint[] =>
       [...all.values()].filter(isUsable).map((node) => ({ ...node, isUp: isReachable(node.id) }))
     return {
