@@ -183,6 +183,7 @@ function percentage(part: number, whole: number): string {
 
 /**
  * The section Persistence. Each write is durable before its reply, so the fields, which health checks read, report a fresh save.
+ * Clients wait until `loading` is 0.
  */
 function persistenceFields({ local: { peers }, budget, nowMs }: ServerState): Fields {
   const status = budget.shortage('redis')?.resource === 'disk' ? 'err' : 'ok'
