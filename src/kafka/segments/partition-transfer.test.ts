@@ -139,7 +139,7 @@ test('after any change of the leader, the files of a member fit together', async
       await behind.catchUp(first, (request) => (left-- > 0 ? first : second).respond(request))
       const records = await behind.records()
       const isConsistent = !records.startsWith('a=1') || records.includes('a= ')
-      assert.ok(isConsistent, `a leader change after ${requests} questions: ${records}`)
+      assert.ok(isConsistent, `a leader change after ${requests} requests: ${records}`)
       assert.match(records, /b=1.* c=2 d=1 e=1$/)
     }
   }
@@ -158,7 +158,7 @@ test('files from a transfer that was given up do not bring a deleted value back'
     await behind.partition.commit(behind.files)
     await behind.restart()
     const records = await behind.records()
-    assert.ok(!records.startsWith('a=1') || records.includes('a= '), `${requests} questions: ${records}`)
+    assert.ok(!records.startsWith('a=1') || records.includes('a= '), `${requests} requests: ${records}`)
   }
 })
 
@@ -264,9 +264,9 @@ test('a member that fetches files does not take over the damage of the leader', 
 test('a transfer that was given up continues after the last complete segment', async () => {
   const { original, behind } = await createMembers()
   let requests = 0
-  const attempt = (questionsMax: number): Promise<void> =>
+  const attempt = (requestsMax: number): Promise<void> =>
     behind.catchUp(original, (request) =>
-      requests++ < questionsMax
+      requests++ < requestsMax
         ? original.respond(request)
         : Promise.reject(new QuorateError('leader-changed', 'the leader changed before it answered')),
     )

@@ -1,7 +1,7 @@
 import { type Logger, sleep, type Time, type Timer } from '../../../base/io/index.ts'
 import { isQuorateError } from '../../../base/util/index.ts'
 import { isNeverCleaned, type TopicTable } from '../metadata/index.ts'
-import type { HoldQuestion, ReplicaHolds } from './replica-holds.ts'
+import type { HoldChange, ReplicaHolds } from './replica-holds.ts'
 
 export interface BackupHoldOptions {
   readonly time: Time
@@ -73,12 +73,12 @@ export class BackupHold {
     this.#timer?.cancel()
   }
 
-  async #ask(number: number, question: HoldQuestion, timeoutMs: number): Promise<void> {
+  async #ask(number: number, request: HoldChange, timeoutMs: number): Promise<void> {
     const { time, holds, logger } = this.#options
     for (const untilMs = time.monotonicMs() + timeoutMs; ; await sleep(time, retryMs)) {
       const leftMs = Math.max(1, untilMs - time.monotonicMs())
       try {
-        return await holds.ask(number, question, leftMs)
+        return await holds.ask(number, request, leftMs)
       } catch (error) {
         if (!isQuorateError(error)) throw error
         if (retriedCodes.includes(error.code) && leftMs > retryMs) continue
@@ -95,7 +95,7 @@ export class BackupHold {
   }
 
   /** Sends a step to all groups in the background, including the children of splits, which have inherited the hold. */
-  #tellAll(step: HoldQuestion['step']): void {
+  #tellAll(step: HoldChange['step']): void {
     const { table, holds } = this.#options
     const kept = this.#keptTopics()
     for (const { number } of table.groups) {

@@ -62,7 +62,7 @@ interface ReplicaBounds {
 }
 
 /** `from` is the node that makes the backup, in hex. Deliveries with a name after `keysPlace` are newer than the saved keys. */
-type PartitionsQuestion = Reader & { readonly from: string; readonly keysPlace?: string | undefined }
+type PartitionsRequest = Reader & { readonly from: string; readonly keysPlace?: string | undefined }
 
 /**
  * What a read demands of compaction. An increment reads only records that are not compacted. Other backups read only those
@@ -85,7 +85,7 @@ export class BackupSource {
    * Describes partitions with everything that was acknowledged before the call, and makes sure that a hold protects the replica
    * from then on. A replica that does not know the offsets of the deliveries after `keysPlace` returns no partitions.
    */
-  readonly partitions: AskPartitions<PartitionsQuestion, { pause: Responder; partitions: SavedPartition[] }>
+  readonly partitions: AskPartitions<PartitionsRequest, { pause: Responder; partitions: SavedPartition[] }>
   readonly position: Ask<null, { readonly index: number; readonly term: number }>
   readonly #options: BackupSourceOptions
 
@@ -93,14 +93,14 @@ export class BackupSource {
     const { groups, rpc, holds } = options
     const node = formatId(options.self)
     this.#options = options
-    this.partitions = groups.defineForPartitions('partitionRows', async (replica, question, timeoutMs) => {
+    this.partitions = groups.defineForPartitions('partitionRows', async (replica, request, timeoutMs) => {
       await replica.catchUp(timeoutMs)
       const group = this.#withFiles(replica)
-      holds.protect(group, question)
+      holds.protect(group, request)
       const { deliveries, lastDelivery } = group.log
-      const late = deliveries.offsetsAfter(question.keysPlace ?? lastDelivery, lastDelivery)
+      const late = deliveries.offsetsAfter(request.keysPlace ?? lastDelivery, lastDelivery)
       const partitions = late
-        ? question.partitions.map((name) => savedPartition(group, name, late.get(name)))
+        ? request.partitions.map((name) => savedPartition(group, name, late.get(name)))
         : []
       return { pause: { node }, partitions }
     })

@@ -16,7 +16,7 @@ interface ReplicaHoldsOptions {
   isDiskShort(): boolean
 }
 
-export type HoldQuestion = Omit<HoldRequest, 'step'> & { readonly step: HoldRequest['step'] | 'release' }
+export type HoldChange = Omit<HoldRequest, 'step'> & { readonly step: HoldRequest['step'] | 'release' }
 
 /** The backup that reads a replica. */
 export interface Reader {
@@ -38,7 +38,7 @@ const breakMsMax = 5_000
 /** The holds in the replicas of this node: it places them for backups, and breaks them when its disk cannot afford them. */
 export class ReplicaHolds {
   /** Places, renews or releases a hold in a group. Errors: those of `Ask` and of `PartitionGroup.propose`. */
-  readonly ask: Ask<HoldQuestion, void>
+  readonly ask: Ask<HoldChange, void>
   readonly #options: ReplicaHoldsOptions
   readonly #freeAtLeader: Ask<null, void>
   readonly #local = new Map<string, LocalHold>()
@@ -122,11 +122,7 @@ export class ReplicaHolds {
   }
 }
 
-async function change(
-  replica: Replica,
-  { id, step, topics }: HoldQuestion,
-  timeoutMs: number,
-): Promise<void> {
+async function change(replica: Replica, { id, step, topics }: HoldChange, timeoutMs: number): Promise<void> {
   await replica.catchUp(timeoutMs)
   const { log } = replica
   if (step === 'release') {

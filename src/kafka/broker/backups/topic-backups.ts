@@ -354,9 +354,9 @@ export class TopicBackups {
     timeoutMs: number,
     keysPlace?: string,
   ): Promise<ReadonlyMap<PartitionName, Described>> {
-    const question = { from: formatId(this.#self), increment, hold: hold.id, keysPlace }
+    const request = { from: formatId(this.#self), increment, hold: hold.id, keysPlace }
     const described = new Map<PartitionName, Described>()
-    for (const { pause, partitions } of await this.#source.partitions(names, question, timeoutMs)) {
+    for (const { pause, partitions } of await this.#source.partitions(names, request, timeoutMs)) {
       const node = BigInt(`0x${pause.node}`)
       nodes.add(node)
       for (const saved of partitions) described.set(saved.row.name, { ...saved, node })

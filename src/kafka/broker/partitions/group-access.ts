@@ -44,9 +44,9 @@ export interface GroupAccessOptions {
 }
 
 /** The handler of a call. Requests and responses travel as JSON. It may run more than once for one call. */
-type Run<Question, Response> = (
+type Run<Request, Response> = (
   replica: Replica,
-  question: Question,
+  request: Request,
   timeoutMs: number,
 ) => Response | Promise<Response>
 
@@ -54,9 +54,9 @@ type Run<Question, Response> = (
  * Makes a call to the group `number`. Errors: those of `GroupCalls.call` and of the handler; `not-leader` if a split has given
  * away what the request names.
  */
-export type Ask<Question, Response> = (
+export type Ask<Request, Response> = (
   number: number,
-  question: Question,
+  request: Request,
   timeoutMs: number,
 ) => Promise<Response>
 
@@ -64,9 +64,9 @@ export type Ask<Question, Response> = (
  * Makes a call to the groups of these partitions. Each response covers some of the partitions; those of unknown topics are left
  * out. Errors: those of `Ask`.
  */
-export type AskPartitions<Question, Response> = (
+export type AskPartitions<Request, Response> = (
   partitions: Iterable<PartitionName>,
-  question: Question,
+  request: Request,
   timeoutMs: number,
 ) => Promise<Response[]>
 
@@ -159,52 +159,52 @@ export class GroupAccess {
   }
 
   /** Registers the handler of a call that needs a replica of a group, and returns the function that makes the call. */
-  define<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
+  define<Request, Response>(name: CallName, run: Run<Request, Response>): Ask<Request, Response> {
     const askLeader = this.defineAtLeader(name, run)
-    return async (number, question, timeoutMs) => {
+    return async (number, request, timeoutMs) => {
       const near = this.#nearUnlessPlaced(number)
       return await (near === undefined
-        ? askLeader(number, question, timeoutMs)
-        : run(near, question, timeoutMs))
+        ? askLeader(number, request, timeoutMs)
+        : run(near, request, timeoutMs))
     }
   }
 
   /** Like `define`, for a handler that needs the leader. */
-  defineAtLeader<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
+  defineAtLeader<Request, Response>(name: CallName, run: Run<Request, Response>): Ask<Request, Response> {
     assert(!this.#handlers.has(name), 'a call has one definition')
-    this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Question, timeoutMs))
-    return async (number, question, timeoutMs) => {
+    this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Request, timeoutMs))
+    return async (number, request, timeoutMs) => {
       const local = this.local(number)
-      if (local?.isReady === true) return await run(local, question, timeoutMs)
-      const request = named(name, utf8Encode(JSON.stringify(question)))
-      return (await this.#call(number, request, { timeoutMs, isIdempotent: true })) as Response
+      if (local?.isReady === true) return await run(local, request, timeoutMs)
+      const encoded = named(name, utf8Encode(JSON.stringify(request)))
+      return (await this.#call(number, encoded, { timeoutMs, isIdempotent: true })) as Response
     }
   }
 
   /** Defines a read of partitions, which finds their groups also during a split. */
-  defineForPartitions<Question extends object, Response>(
+  defineForPartitions<Request extends object, Response>(
     name: CallName,
-    run: Run<Question & { readonly partitions: readonly PartitionName[] }, Response>,
-  ): AskPartitions<Question, Response> {
+    run: Run<Request & { readonly partitions: readonly PartitionName[] }, Response>,
+  ): AskPartitions<Request, Response> {
     const { time } = this.#options
     const ask = this.define<Parameters<typeof run>[1], Response>(
       name,
-      async (replica, question, timeoutMs) => {
-        const response = await run(replica, question, timeoutMs)
-        requirePartitions(replica, question.partitions)
+      async (replica, request, timeoutMs) => {
+        const response = await run(replica, request, timeoutMs)
+        requirePartitions(replica, request.partitions)
         return response
       },
     )
-    const askAll: AskPartitions<Question, Response> = async (all, question, timeoutMs) => {
+    const askAll: AskPartitions<Request, Response> = async (all, request, timeoutMs) => {
       const endMs = time.monotonicMs() + timeoutMs
       const askPart = async (number: number, partitions: readonly PartitionName[]): Promise<Response[]> => {
         try {
-          return [await ask(number, { ...question, partitions }, Math.max(1, endMs - time.monotonicMs()))]
+          return [await ask(number, { ...request, partitions }, Math.max(1, endMs - time.monotonicMs()))]
         } catch (error) {
           const leftMs = endMs - time.monotonicMs() - movedRetryMs
           if (!isQuorateError(error, 'not-leader') || leftMs <= 0) throw error
           await sleep(time, movedRetryMs)
-          return await askAll(partitions, question, leftMs)
+          return await askAll(partitions, request, leftMs)
         }
       }
       const byGroup = Map.groupBy(all, (partition) => this.groupOf(partition))
