@@ -219,7 +219,7 @@ export class TopicBroker implements Broker {
       ...across,
       topic: (name) => this.topic(name),
       segmentsOf: (topic, partition) => segmentsOf(topic, partition, local(groupOf(topic, partition))?.log),
-      standsIn: (number) => {
+      deliversFor: (number) => {
         const { group } = options.node
         const { leader } = options.directory.locate(number)
         return group.isSettledLeader && leader !== noNode && !group.members().some(({ id }) => id === leader)
@@ -281,7 +281,7 @@ export class TopicBroker implements Broker {
       skippedMs,
       nowMs: this.#options.time.wallMs(),
     })
-    await this.#cleanup.keepHouseNow()
+    await this.#cleanup.runHousekeepingNow()
   }
 
   // ---- brokers ----------------------------------------------------------------------------------------------------

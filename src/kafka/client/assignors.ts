@@ -21,9 +21,9 @@ export const assignors: ReadonlyMap<string, Assignor> = new Map([
 
 /** For each topic, the members that want it get adjacent partitions, in the order of their ids. The first may get one more. */
 export function assignRanges(...[members, topics]: Parameters<Assignor>): ReturnType<Assignor> {
-  const seats = seatsOf(members)
+  const subscribers = subscribersOf(members)
   for (const { name, partitions } of topics) {
-    const readers = seats.filter((seat) => seat.topics.includes(name))
+    const readers = subscribers.filter((subscriber) => subscriber.topics.includes(name))
     for (const [i, { assigned }] of readers.entries()) {
       const rest = partitions.length % readers.length
       const size = Math.floor(partitions.length / readers.length)
@@ -32,28 +32,28 @@ export function assignRanges(...[members, topics]: Parameters<Assignor>): Return
       for (let partition = first; partition < end; partition++) assigned.push({ topic: name, partition })
     }
   }
-  return new Map(seats.map(({ memberId, assigned }) => [memberId, assigned]))
+  return new Map(subscribers.map(({ memberId, assigned }) => [memberId, assigned]))
 }
 
 /** The members that want a topic get its partitions in turn. */
 function assignInTurn(...[members, topics]: Parameters<Assignor>): ReturnType<Assignor> {
-  const seats = seatsOf(members)
+  const subscribers = subscribersOf(members)
   let turn = 0
   for (const { name, partitions } of topics) {
-    const readers = seats.filter((seat) => seat.topics.includes(name))
+    const readers = subscribers.filter((subscriber) => subscriber.topics.includes(name))
     for (const partition of partitions.keys())
       readers[turn++ % readers.length]?.assigned.push({ topic: name, partition })
   }
-  return new Map(seats.map(({ memberId, assigned }) => [memberId, assigned]))
+  return new Map(subscribers.map(({ memberId, assigned }) => [memberId, assigned]))
 }
 
-interface Seat {
+interface Subscriber {
   readonly memberId: string
   readonly topics: readonly string[]
   readonly assigned: TopicPartition[]
 }
 
-function seatsOf(members: readonly JoinGroupResponseMember[]): readonly Seat[] {
+function subscribersOf(members: readonly JoinGroupResponseMember[]): readonly Subscriber[] {
   return [...members]
     .sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
     .map(({ memberId, metadata }) => ({ memberId, topics: readSubscription(metadata), assigned: [] }))

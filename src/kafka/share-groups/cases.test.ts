@@ -93,8 +93,8 @@ function createHandler(): CaseHandler {
         .deadRecords()
         .map(({ first, end, count, cause }) => `${rangeText(first, end)} ${cause}, delivery ${count}`)
         .join('\n') || 'none',
-    buried: ([first, end]) => {
-      partition.buried(Number(first), Number(end))
+    copied: ([first, end]) => {
+      partition.markCopied(Number(first), Number(end))
       return ''
     },
     // The end of the partition is that of the last batch.

@@ -50,7 +50,7 @@ class Run {
     for (let i = 0; i < 10_000 && this.#partition.startOffset < this.#end; i++) {
       this.#nowMs += 500
       this.#partition.tick(this.#nowMs)
-      this.#bury()
+      this.#copyDead()
       this.#fetch('dora', false)
       this.#acknowledge('dora', () => accept, false)
     }
@@ -106,7 +106,7 @@ class Run {
         if (this.#below(3) === 0) {
           this.#partition.release(member, this.#nowMs)
           for (const seen of this.#seen.values()) if (seen.holder?.member === member) seen.holder = undefined
-        } else this.#bury()
+        } else this.#copyDead()
         break
       default:
         if (this.#below(5) === 0) this.#changeLeader()
@@ -125,8 +125,8 @@ class Run {
     return !isLost
   }
 
-  #bury(): void {
-    for (const { first, end } of this.#partition.deadRecords()) this.#partition.buried(first, end)
+  #copyDead(): void {
+    for (const { first, end } of this.#partition.deadRecords()) this.#partition.markCopied(first, end)
   }
 
   #fetch(member: string, isLost: boolean): void {

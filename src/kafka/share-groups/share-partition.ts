@@ -251,7 +251,7 @@ export class SharePartition {
   }
 
   /** Marks the dead records from `first` up to `end` as done, after they were copied to the topic for dead letters. */
-  buried(first: number, end: number): void {
+  markCopied(first: number, end: number): void {
     this.#update(first, end, (state) => (state.kind === 'dead' ? done : state))
     this.#advance()
   }

@@ -55,13 +55,13 @@ export function localCoordination(
 export function localOutbox(
   topic: Topic,
   local: (number: number) => Replica,
-): Pick<OutboxOptions, 'topic' | 'table' | 'groups' | 'standsIn' | 'awaitLeader'> {
+): Pick<OutboxOptions, 'topic' | 'table' | 'groups' | 'deliversFor' | 'awaitLeader'> {
   const groupOf = (partition: string): number | undefined => topic.partitions[Number(partition.split('-')[1])]
   return {
     topic: () => topic,
     table: { topics: [topic], isWhole: true },
     groups: localCoordination(local, { groupOf }).access,
-    standsIn: () => false,
+    deliversFor: () => false,
     awaitLeader: async () => undefined,
   }
 }

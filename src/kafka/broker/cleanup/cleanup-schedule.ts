@@ -30,16 +30,16 @@ export class CleanupSchedule {
   }
 
   /** Resolves when a housekeeping that has begun after the call has ended. */
-  async keepHouseNow(): Promise<void> {
+  async runHousekeepingNow(): Promise<void> {
     await this.#housekeeping
-    if (this.#housekeeping === undefined) this.#keepHouse()
+    if (this.#housekeeping === undefined) this.#startHousekeeping()
     await this.#housekeeping
   }
 
   tick(): void {
     this.#ticks++
     const isRound = this.#ticks % ticksPerRound === 0
-    if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
+    if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#startHousekeeping()
     if (!isRound) return
     this.#compacting ??= this.#compactor.run().finally(() => {
       this.#compacting = undefined
@@ -55,7 +55,7 @@ export class CleanupSchedule {
     return Promise.all([this.#housekeeping, this.#compacting])
   }
 
-  #keepHouse(): void {
+  #startHousekeeping(): void {
     this.#isHousekeepingDue = false
     const options = { ...this.#options, isStopped: () => this.#isStopped }
     this.#housekeeping = runHousekeeping(options).finally(() => {

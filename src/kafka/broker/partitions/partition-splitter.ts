@@ -27,11 +27,11 @@ export interface PartitionSplitterOptions extends Pick<PlacementServices, 'split
 
 const timeoutMs = 5_000
 /** Batches wait at most this long for the child to get a leader. Then their clients are told to look for it. */
-const holdMsMax = 1_000
+const childWaitMsMax = 1_000
 const pollMs = 2
 
 /** The partitions of a split that this node has proposed. Their batches wait for `ended`, until the child has a leader. */
-interface Hold {
+interface AwaitedChild {
   readonly partitions: ReadonlySet<string>
   readonly ended: Promise<void>
 }
@@ -39,7 +39,7 @@ interface Hold {
 /** The steps of a split that belong to partition groups. `cluster/placement` runs them. */
 export class PartitionSplitter implements Splitter {
   readonly #options: PartitionSplitterOptions
-  readonly #holds = new Set<Hold>()
+  readonly #awaitedChildren = new Set<AwaitedChild>()
 
   constructor(options: PartitionSplitterOptions) {
     this.#options = options
@@ -70,18 +70,20 @@ export class PartitionSplitter implements Splitter {
       topic.partitions.map((number) => partitionName(topic, number)),
     )
     const group = this.#led(parent)
-    const hold = { partitions: new Set(partitions), ended: this.#untilLed(child) }
-    this.#holds.add(hold)
-    void hold.ended.then(() => this.#holds.delete(hold))
+    const awaited = { partitions: new Set(partitions), ended: this.#untilLed(child) }
+    this.#awaitedChildren.add(awaited)
+    void awaited.ended.then(() => this.#awaitedChildren.delete(awaited))
     await group.propose({ kind: 'split', child, partitions, slots }, 'done', timeoutMs)
   }
 
   /** See `Broker.splitOf`. */
   splitOf(appends: readonly Append[]): Promise<unknown> | undefined {
-    if (this.#holds.size === 0) return undefined
+    if (this.#awaitedChildren.size === 0) return undefined
     const names = appends.map(({ topic, partition }) => partitionName(topic, partition))
-    const holds = [...this.#holds].filter(({ partitions }) => names.some((name) => partitions.has(name)))
-    return holds.length === 0 ? undefined : Promise.all(holds.map(({ ended }) => ended))
+    const awaited = [...this.#awaitedChildren].filter(({ partitions }) =>
+      names.some((name) => partitions.has(name)),
+    )
+    return awaited.length === 0 ? undefined : Promise.all(awaited.map(({ ended }) => ended))
   }
 
   changesFor(split: PendingSplit): readonly CatalogChange[] {
@@ -119,7 +121,7 @@ export class PartitionSplitter implements Splitter {
   async #untilLed(child: number): Promise<void> {
     const { time, groups } = this.#options
     for (
-      const endMs = time.monotonicMs() + holdMsMax;
+      const endMs = time.monotonicMs() + childWaitMsMax;
       time.monotonicMs() < endMs;
       await sleep(time, pollMs)
     ) {

@@ -31,7 +31,7 @@ export interface OutboxOptions extends Pick<PlanOptions, 'topic' | 'segmentsOf'>
    * Whether this node delivers on behalf of the group's leader: it leads group 0, and that leader is a data node without an
    * outbox.
    */
-  standsIn(number: number): boolean
+  deliversFor(number: number): boolean
   /** Resolves when the partition group has a leader. Error: `timeout`. */
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
 }
@@ -284,7 +284,7 @@ export class Outbox {
   }
 
   #leads(number: number): boolean {
-    return this.#options.groups.local(number)?.isReady === true || this.#options.standsIn(number)
+    return this.#options.groups.local(number)?.isReady === true || this.#options.deliversFor(number)
   }
 
   /** Whether this node does the work for the partition group. */

@@ -56,14 +56,14 @@ export class DeadLetters {
   }
 
   /** Copies what is dead in this partition, and tries again later after a failure. */
-  bury(share: HostedShare): void {
+  copyDead(share: HostedShare): void {
     const [dead] = share.share.deadRecords()
     if (dead === undefined || this.#busy.has(share)) return
     this.#busy.add(share)
     this.#copy(share, dead).then(
       (end) => {
         this.#busy.delete(share)
-        share.share.buried(dead.first, end)
+        share.share.markCopied(dead.first, end)
         share.changed()
       },
       (error: unknown) => {

@@ -161,7 +161,7 @@ export class ShareHost {
     }
     if (!share.hasChanged || nowMs < share.retryFromMs) return
     share.hasChanged = false
-    this.#deadLetters.bury(share)
+    this.#deadLetters.copyDead(share)
     this.#save(share)
   }
 
