@@ -9,11 +9,12 @@ import { filesBelow } from '../tidy/layers.ts'
 import { planCluster, startProgram } from './harness.ts'
 import { codeBlocks, ManualShell } from './manual-shell.ts'
 
-/** These pages have tests of their own below. */
+/** These pages have tests of their own: below, or in test/tutorial.test.ts. */
 const paths = {
   commands: 'docs/use/commands.md',
   webhooks: 'docs/use/webhooks.md',
   security: 'docs/operate/security.md',
+  tutorial: 'docs/tutorial.md',
 }
 const otherPaths = filesBelow('docs', '.md').filter(
   (path) =>
