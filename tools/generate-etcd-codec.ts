@@ -107,7 +107,7 @@ export function readMessages(): Message[] {
   const messages: Message[] = []
   let file = ''
   for (const line of readLines().messages) {
-    const header = /^(file|message|choice) (\w+)(?: \((.*)\))?$/.exec(line)
+    const header = /^(file|message|choice) ([\w-]+)(?: \((.*)\))?$/.exec(line)
     if (header?.[1] === 'file') file = header[2] ?? ''
     else if (header) {
       const aliases = (header[3] ?? '').split(', ').filter((alias) => alias !== '')
@@ -143,8 +143,13 @@ export function generate(): Map<string, string> {
     const head = '// Generated from messages.txt by tools/generate-etcd-codec.ts. Do not edit.'
     files.set(`${file}.ts`, [head, ...imports, '', ...body, ''].join('\n'))
   }
-  files.set('schema-text.ts', schemaText(messages))
+  files.set('schema-text.ts', schemaText(messages.filter(isOfApi)))
   return files
+}
+
+/** Other messages are only stored. */
+export function isOfApi({ file }: Message): boolean {
+  return file !== 'job-rows'
 }
 
 /** The API in etcd's words, for descriptors.ts. */
@@ -213,7 +218,7 @@ function importsOf(file: string, body: string, messages: readonly Message[]): st
 
 /** Other messages occur only inside of these, so they need no exported encoder and decoder. */
 function isTopLevel(message: Message): boolean {
-  return /(Request|Response)$/.test(message.name)
+  return /(Request|Response|Command|Row)$/.test(message.name)
 }
 
 function grammarOf(message: Message): string[] {

@@ -34,6 +34,8 @@ export const codes = {
   'job-not-found': { retry: false, deterministic: true },
   /** The job is a dead letter or cancelled, so it has no result. */
   'job-failed': { retry: false, deterministic: true },
+  /** The run of a job has lost its lock, so it can change nothing. Another run may have the job by now. */
+  'job-lock-lost': { retry: false, deterministic: true },
   // Users, roles and permissions.
   'permission-denied': { retry: false, deterministic: true },
   /** The user name is empty, or a request that needs a user has none. */

@@ -79,7 +79,7 @@ export class EtcdWriter {
           hasChanges = true
         } else if (item.kind === 'lease') (hasChanges ? lateLeases : leases).push(item.lease)
         else if (item.kind === 'head') head = item.head
-        else if (isAccessEntry(item.entry)) access.push(item.entry)
+        else if (item.kind === 'catalog' && isAccessEntry(item.entry)) access.push(item.entry)
       }
       yield
     }

@@ -8,3 +8,14 @@ export const watchFilter = { noPut: 0, noDelete: 1 } as const
 export const alarmAction = { get: 0, activate: 1, deactivate: 2 } as const
 export const alarmType = { none: 0, noSpace: 1, corrupt: 2 } as const
 export const downgradeAction = { validate: 0, enable: 1, cancel: 2 } as const
+export const jobState = {
+  waiting: 0,
+  delayed: 1,
+  running: 2,
+  sleeping: 3,
+  finished: 4,
+  cancelled: 5,
+  dead: 6,
+} as const
+export const jobPriority = { normal: 0, high: 1, low: 2 } as const
+export const stepKind = { value: 0, sleep: 1, event: 2, children: 3 } as const

@@ -116,10 +116,15 @@ export {
   compareTarget,
   downgradeAction,
   eventType,
+  jobPriority,
+  jobState,
   sortOrder,
   sortTarget,
+  stepKind,
   watchFilter,
 } from './enumerations.ts'
+export * from './job-rows.ts'
+export * from './jobs.ts'
 export {
   type CompactionRequest,
   type DeleteRangeRequest,

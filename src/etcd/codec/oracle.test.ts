@@ -12,6 +12,7 @@ import {
   type Field,
   format,
   generate,
+  isOfApi,
   type Message,
   readMessages,
 } from '../../../tools/generate-etcd-codec.ts'
@@ -21,7 +22,7 @@ import * as codec from './index.ts'
 type Plain = { [name: string]: unknown }
 type Codec = Record<string, (value: unknown) => unknown>
 const functions = codec as unknown as Codec
-const messages = readMessages()
+const messages = readMessages().filter(isOfApi)
 const topLevel = messages.filter((message) => `decode${message.name}` in functions)
 const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)
 console.log(`seed ${seed}`)

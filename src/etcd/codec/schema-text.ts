@@ -235,6 +235,137 @@ message ConfigurePlacementRequest
   optional int64 split_bytes 4; optional int64 split_writes 5; optional bool paused 6
 message PlacementResponse
   ResponseHeader header 1
+message WriteJobsRequest
+  repeated JobOperation operations 1; TxnRequest txn 2; repeated TopicRecord records 3; int64 session 4
+  int64 request 5
+message WriteJobsResponse
+  repeated JobResult results 1
+message JobOperation
+  oneof AddJob add 1; oneof JobName cancel 2; oneof PostponeJob postpone 3; oneof SendEvent send 4
+  oneof ExpectJob expect 5; oneof ConfigureQueue configure 6; oneof PutSchedule schedule 7
+  oneof JobName unschedule 8; oneof DrainQueue drain 9; oneof JobNumber retry 10
+  oneof JobNumber discard 11; oneof QueueName obliterate 12; oneof BridgeTopic bridge 13
+  oneof SetSlots slots 14; oneof ReportProgress progress 15; oneof FinishRun finish 16
+  oneof FailRun fail 17; oneof RunId release 18; oneof RecordStep step 19; oneof AddChildren children 20
+  oneof SuspendRun suspend 21
+message JobResult
+  JobError error 1; bool changed 2; int64 count 3; JobStatus.State state 4; JobSchedule schedule 5
+message JobError
+  string code 1; string message 2
+message QueueName
+  string queue 1
+message JobName
+  string queue 1; string id 2
+message JobNumber
+  string queue 1; int64 number 2
+message NewJob
+  string id 1; bytes data 2; string key 3; NewJob.Priority priority 4; int64 delay_ms 5; int64 keep_ms 6
+  int64 attempts 7; optional int64 backoff_ms 8; optional int64 backoff_ms_max 9
+  repeated RecordHeader headers 10
+message AddJob
+  string queue 1; NewJob job 2; bool replace 3
+message PostponeJob
+  string queue 1; string id 2; int64 delay_ms 3
+message SendEvent
+  string queue 1; string id 2; string name 3; string value 4
+message ExpectJob
+  string queue 1; string id 2; repeated JobStatus.State states 3; bool may_be_missing 4
+message ConfigureQueue
+  string queue 1; optional bool is_paused 2; optional int64 concurrency 3; JobRate rate 4
+  KeyLimits keys 5
+message JobRate
+  int64 count 1; int64 per_ms 2
+message KeyLimits
+  bool in_order 1; int64 concurrency 2; JobRate rate 3
+message PutSchedule
+  string queue 1; JobSchedule schedule 2
+message JobSchedule
+  string name 1; bytes data 2; string cron 3; string time_zone 4; int64 every_ms 5
+  bool adds_all_missed 6; bool skips_overlap 7; NewJob.Priority priority 8; optional int64 keep_ms 9
+  int64 next_ms 10; int64 last_ms 11
+message DrainQueue
+  string queue 1; JobStatus.State state 2
+message BridgeTopic
+  string queue 1; string topic_id 2
+message SetSlots
+  string queue 1; int64 worker 2; int64 slots 3; bool leaves 4
+message RunId
+  string queue 1; int64 worker 2; int64 lock 3
+message ReportProgress
+  RunId run 1; string value 2
+message FinishRun
+  RunId run 1; optional string result 2
+message FailRun
+  RunId run 1; string error 2; string stack 3; bool is_permanent 4; bool keeps_attempt 5
+  optional int64 delay_ms 6; string step 7
+message RecordStep
+  RunId run 1; string name 2; string value 3
+message AddChildren
+  RunId run 1; string name 2; string queue 3; int64 total 4; int64 first 5; repeated NewJob jobs 6
+message SuspendRun
+  RunId run 1; repeated JobWait waits 2
+message JobWait
+  string name 1; JobStep.Kind kind 2; optional int64 delay_ms 3
+message WorkRequest
+  string queue 1; int64 worker 2; int64 slots 3; repeated RunId known_runs 4; RetryRules retries 5
+message RetryRules
+  int64 attempts 1; int64 backoff_ms 2; int64 backoff_ms_max 3; int64 interruptions 4
+message WorkResponse
+  repeated JobRun runs 1; repeated RunId cancelled 2; repeated string warnings 3
+message JobRun
+  RunId run 1; string id 2; bytes data 3; string key 4; int64 attempt 5; int64 scheduled_ms 6
+  repeated RecordHeader headers 7; repeated JobStep steps 8; int64 number 9
+message JobStep
+  string name 1; JobStep.Kind kind 2; bool is_done 3; int64 time_ms 4; optional string value 5
+  int64 total 6; int64 added 7; int64 ended 8
+message WatchJobsRequest
+  repeated JobWatch add 1; repeated JobWatch remove 2
+message JobWatch
+  int64 watch_id 1; string queue 2; string id 3
+message WatchJobsResponse
+  repeated JobChange changes 1
+message JobChange
+  int64 watch_id 1; JobStatus status 2; JobError error 3
+message JobStatus
+  string id 1; JobStatus.State state 2; int64 attempts 3; string error 4; int64 due_ms 5
+  int64 time_ms 6; NewJob.Priority priority 7; string key 8; string progress 9
+  optional string result 10; int64 number 11
+message GetJobRequest
+  string queue 1; string id 2
+message GetJobResponse
+  JobStatus status 1
+message ListJobsRequest
+  string queue 1; JobStatus.State state 2; int64 limit 3; string after 4
+  optional int64 data_bytes_max 5
+message ListJobsResponse
+  repeated ListedJob jobs 1; string next 2; int64 position 3; int64 total 4
+message ListedJob
+  JobStatus status 1; bytes data 2; int64 data_size 3; string stack 4
+message InspectJobRequest
+  string queue 1; string id 2; int64 number 3
+message InspectJobResponse
+  ListedJob job 1; int64 added_ms 2; repeated JobStep steps 3; repeated JobFailure failures 4
+  int64 interruptions 5; JobName parent 6
+message JobFailure
+  int64 time_ms 1; string error 2
+message JobChildrenRequest
+  string queue 1; int64 number 2; string step 3; int64 first 4; int64 limit 5
+message JobChildrenResponse
+  repeated JobChild children 1
+message JobChild
+  string queue 1; string id 2; JobStatus.State state 3; optional string result 4; string error 5
+  int64 number 6
+message DescribeQueuesRequest
+  string queue 1; bool with_settings 2; int64 keys_max 3
+message DescribeQueuesResponse
+  repeated QueueInfo queues 1; int64 used_bytes 2; int64 quota_bytes 3
+message QueueInfo
+  string name 1; int64 waiting 2; int64 delayed 3; int64 running 4; int64 sleeping 5; int64 finished 6
+  int64 cancelled 7; int64 dead 8; int64 overdue 9; int64 workers 10; int64 oldest_pending_ms 11
+  int64 next_work_ms 12; bool is_paused 13; bool has_due_schedule 14; ConfigureQueue settings 15
+  repeated JobSchedule schedules 16; repeated KeyBacklog keys 17; int64 runs 18
+message KeyBacklog
+  string key 1; int64 waiting 2; int64 running 3
 enumeration RangeRequest.SortOrder NONE ASCEND DESCEND
 enumeration RangeRequest.SortTarget KEY VERSION CREATE MOD VALUE
 enumeration Compare.CompareResult EQUAL GREATER LESS NOT_EQUAL
@@ -245,6 +376,9 @@ enumeration AlarmType NONE NOSPACE CORRUPT
 enumeration AlarmRequest.AlarmAction GET ACTIVATE DEACTIVATE
 enumeration DowngradeRequest.DowngradeAction VALIDATE ENABLE CANCEL
 enumeration Permission.Type READ WRITE READWRITE
+enumeration JobStatus.State WAITING DELAYED RUNNING SLEEPING FINISHED CANCELLED DEAD
+enumeration NewJob.Priority NORMAL HIGH LOW
+enumeration JobStep.Kind VALUE SLEEP EVENT CHILDREN
 service etcdserverpb.KV
   Range RangeRequest RangeResponse kv/range
   Put PutRequest PutResponse kv/put
@@ -305,6 +439,15 @@ service v3electionpb.Election
 service quorate.Records
   Transact TransactRequest TransactResponse
   TransactTimed TransactRequest TransactResponse
+service quorate.Jobs
+  Write WriteJobsRequest WriteJobsResponse quorate/jobs/write
+  Work WorkRequest stream WorkResponse quorate/jobs/work
+  Watch stream WatchJobsRequest stream WatchJobsResponse quorate/jobs/watch
+  Get GetJobRequest GetJobResponse quorate/jobs/get
+  List ListJobsRequest ListJobsResponse quorate/jobs/list
+  Inspect InspectJobRequest InspectJobResponse quorate/jobs/inspect
+  Children JobChildrenRequest JobChildrenResponse quorate/jobs/children
+  Describe DescribeQueuesRequest DescribeQueuesResponse quorate/jobs/describe
 service quorate.Backup
   Open OpenBackupRequest stream OpenBackupResponse
   Read ReadBackupRequest stream ReadBackupResponse

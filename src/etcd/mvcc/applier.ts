@@ -6,16 +6,19 @@ import {
   emptyBytes,
   present,
   type Steps,
+  stepsOf,
   unreachable,
   utf8Encode,
 } from '../../base/util/index.ts'
 import type { KeyRange, Pair } from '../../replication/tables/index.ts'
+import type { JobMachine } from '../jobs/index.ts'
 import { accessEntryName, additionsAt, type Catalog } from './catalog.ts'
 import {
   type Applied,
   type CatalogCommand,
   type CatalogTransactionCommand,
   type Command,
+  type JobsWriteCommand,
   type LeaseCheckpointCommand,
   type LeaseGrantCommand,
   type LeaseRevokeCommand,
@@ -66,6 +69,7 @@ export interface ApplierParts {
   readonly deadlines: LeaseDeadlines
   readonly sessions: Sessions
   readonly catalog: Catalog
+  readonly jobs: JobMachine
   readonly leaseTtlSecondsMin: number
 }
 
@@ -176,6 +180,8 @@ export class Applier {
         return this.#changeCatalog(write)
       case 'catalogTransaction':
         return checkOperation(write.transaction, noOperationLimits) ?? this.#catalogTransaction(write)
+      case 'jobs':
+        return this.#changeJobs(write)
       default:
         return unreachable(write, 'a command has a kind')
     }
@@ -190,7 +196,7 @@ export class Applier {
   }
 
   /** The additions are checked first. They depend only on the catalog, which the transaction does not change. */
-  *#catalogTransaction({ transaction, additions }: CatalogTransactionCommand): Steps<Result> {
+  *#catalogTransaction({ transaction, additions }: Omit<CatalogTransactionCommand, 'kind'>): Steps<Result> {
     const { applied, catalog } = this.#parts
     const command = additionsAt(additions, applied)
     const refusal = catalog.check(command)
@@ -198,6 +204,23 @@ export class Applier {
     const result = yield* this.#transaction(transaction)
     if (result.kind === 'transaction' && result.succeeded) this.#chain(catalog.apply(command, applied.index))
     return result
+  }
+
+  /** The jobs are checked first, and change only after the keys have. */
+  *#changeJobs({ jobs, keys }: JobsWriteCommand): Steps<Result> {
+    const ofKeys: Result[] = []
+    const changeKeys = (transaction: NonNullable<typeof keys>): Steps<boolean> =>
+      stepsOf(
+        afterSteps(
+          checkOperation(transaction.transaction, noOperationLimits) ?? this.#catalogTransaction(transaction),
+          (result: Result) => {
+            ofKeys.push(result)
+            return result.kind === 'transaction' && result.succeeded
+          },
+        ),
+      )
+    const results = yield* this.#parts.jobs.apply(jobs, this.#timeMs, keys && (() => changeKeys(keys)))
+    return ofKeys[0]?.kind === 'refused' ? ofKeys[0] : { kind: 'jobs', results }
   }
 
   /** Raises the oldest readable revision. Each replica removes the old rows later, in `Compaction`. */
@@ -236,7 +259,7 @@ export class Applier {
     return { kind: 'leaseGrant', id, ttlSeconds }
   }
 
-  /** Removes the lease, its keys in byte order and the responses of its session, all in one revision. */
+  /** Removes the lease, its keys in byte order and the responses of its session, all in one revision. Its workers end too. */
   *#revoke(command: LeaseRevokeCommand): Steps<Result> {
     const { leases, deadlines, keys, sessions } = this.#parts
     const { id } = command
@@ -256,6 +279,7 @@ export class Applier {
     leases.remove(id)
     deadlines.removed(id)
     sessions.remove(id)
+    yield* this.#parts.jobs.endLease(id, this.#timeMs)
     return done
   }
 

@@ -9,7 +9,9 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
+import { decodeJobsCommand, encodeJobsCommand } from '../codec/index.ts'
 import type {
+  CatalogTransactionCommand,
   Command,
   Compare,
   CompareResult,
@@ -33,7 +35,7 @@ import type {
  * cluster proposes it only when all members know that version, because a member stops at a command that it does not know.
  * This is the newest cluster version of this build. It covers the commands of all groups.
  */
-export const clusterVersionMax = 6
+export const clusterVersionMax = 7
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
 export const transactionDepthMax = 128
 
@@ -49,6 +51,7 @@ const kindCode = {
   catalog: 9,
   catalogTransaction: 10,
   deadlineGrant: 11,
+  jobs: 12,
 } as const
 
 const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend']
@@ -61,6 +64,8 @@ const putFlags = { previous: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as co
 const deleteFlags = { previous: 1 } as const
 const rangeFlags = { keysOnly: 1, countOnly: 2 } as const
 const catalogFlags = { value: 1, expected: 2 } as const
+
+type CatalogTransaction = Omit<CatalogTransactionCommand, 'kind'>
 
 // ---- encode -----------------------------------------------------------------------------------------------
 
@@ -92,6 +97,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The command version that brought the form of a command. */
 function versionOf(kind: number, flags: number): number {
+  if (kind === kindCode.jobs) return 7
   if (kind === kindCode.deadlineGrant) return 6
   if ((flags & commandFlags.access) !== 0) return 3
   return kind === kindCode.catalog || kind === kindCode.catalogTransaction ? 2 : 1
@@ -131,17 +137,26 @@ function encodeWrite(writer: ByteWriter, write: WriteCommand): void {
       for (const change of write.changes) encodeCatalogChange(writer, change)
       return
     case 'catalogTransaction':
-      writer.varint(write.additions.length)
-      for (const { prefix, value } of write.additions) {
-        assert(prefix.isWellFormed(), 'the name of a catalog entry can be written as UTF-8')
-        writer.sized(utf8Encode(prefix))
-        writer.sized(value)
-      }
-      encodeOperationBody(writer, write.transaction)
+      encodeCatalogTransaction(writer, write)
+      return
+    case 'jobs':
+      writer.sized(encodeJobsCommand(write.jobs))
+      writer.u8(write.keys === undefined ? 0 : 1)
+      if (write.keys !== undefined) encodeCatalogTransaction(writer, write.keys)
       return
     default:
       unreachable(write, 'a command has a kind')
   }
+}
+
+function encodeCatalogTransaction(writer: ByteWriter, { additions, transaction }: CatalogTransaction): void {
+  writer.varint(additions.length)
+  for (const { prefix, value } of additions) {
+    assert(prefix.isWellFormed(), 'the name of a catalog entry can be written as UTF-8')
+    writer.sized(utf8Encode(prefix))
+    writer.sized(value)
+  }
+  encodeOperationBody(writer, transaction)
 }
 
 function encodeCatalogChange(writer: ByteWriter, { name, value, expected }: CatalogChange): void {
@@ -277,9 +292,12 @@ function decodeWrite(reader: ByteReader, kind: number): WriteCommand {
       }
     case kindCode.catalog:
       return { kind: 'catalog', changes: readList(reader, () => decodeCatalogChange(reader)) }
-    case kindCode.catalogTransaction: {
-      const additions = readList(reader, () => ({ prefix: readEntryName(reader), value: reader.sized() }))
-      return { kind: 'catalogTransaction', additions, transaction: decodeTransaction(reader, 1) }
+    case kindCode.catalogTransaction:
+      return { kind: 'catalogTransaction', ...decodeCatalogTransaction(reader) }
+    case kindCode.jobs: {
+      const jobs = decodeJobsCommand(reader.sized())
+      const hasKeys = readFlags(reader, 1, 'a command of jobs') === 1
+      return { kind: 'jobs', jobs, keys: hasKeys ? decodeCatalogTransaction(reader) : undefined }
     }
     default: {
       const operation = decodeOperationBody(reader, kind, 1)
@@ -287,6 +305,11 @@ function decodeWrite(reader: ByteReader, kind: number): WriteCommand {
       throw new QuorateError('frame-malformed', 'a range is not a command')
     }
   }
+}
+
+function decodeCatalogTransaction(reader: ByteReader): CatalogTransaction {
+  const additions = readList(reader, () => ({ prefix: readEntryName(reader), value: reader.sized() }))
+  return { additions, transaction: decodeTransaction(reader, 1) }
 }
 
 function decodeCatalogChange(reader: ByteReader): CatalogChange {

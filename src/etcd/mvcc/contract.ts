@@ -3,6 +3,8 @@
 import { type ErrorCode, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import type { KeyInterval } from '../../cluster/auth/index.ts'
 import type { CatalogAddition, CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
+import type { JobResult, JobsCommand } from '../codec/index.ts'
+import type { JobEvents, JobReads } from '../jobs/index.ts'
 
 /** One version of a key. Revisions and versions count from 1. Lease 0n means no lease. */
 export interface KeyValue {
@@ -127,6 +129,13 @@ export interface CatalogTransactionCommand {
   /** Each prefix may occur once. */
   readonly additions: readonly CatalogAddition[]
 }
+/** Changes job queues. With `keys`, it is a transaction: the jobs, the keys and the catalog change together or not at all. */
+export interface JobsWriteCommand {
+  readonly kind: 'jobs'
+  readonly jobs: JobsCommand
+  /** Its transaction has no `failure`. */
+  readonly keys: Omit<CatalogTransactionCommand, 'kind'> | undefined
+}
 export type WriteCommand =
   | PutOperation
   | DeleteRangeOperation
@@ -137,6 +146,7 @@ export type WriteCommand =
   | LeaseCheckpointCommand
   | CatalogCommand
   | CatalogTransactionCommand
+  | JobsWriteCommand
 
 /** Identifies a request, so that a retry is recognised. The state keeps responses until `answeredBelow` passes them. */
 export interface SessionStamp {
@@ -209,6 +219,11 @@ export interface LeaseGrantResult {
   readonly id: LeaseId
   readonly ttlSeconds: number
 }
+/** See `JobMachine.apply`. */
+export interface JobsResult {
+  readonly kind: 'jobs'
+  readonly results: readonly JobResult[]
+}
 export interface DoneResult {
   readonly kind: 'done'
 }
@@ -224,6 +239,7 @@ export interface Applied {
     | DeleteRangeResult
     | TransactionResult
     | LeaseGrantResult
+    | JobsResult
     | DoneResult
     | DoneBeforeResult
     | Refusal
@@ -319,6 +335,10 @@ export interface ConsistentCoreReads {
   readonly revision: number
   readonly compactRevision: number
   readonly catalog: CatalogReads
+  /** The job queues. They may show a part of a command while `isApplying`. */
+  readonly jobs: JobReads
+  /** Calls `listener` after each command that has changed jobs, and with undefined after a snapshot has replaced them. */
+  followJobs(listener: (events: JobEvents | undefined) => void): void
   /**
    * Reads a range at the newest or an older revision. Yields between slices so that the caller can do other work. With
    * a `sink`, the pairs go there in order, one by one or as encoded chunks, and the result has none.

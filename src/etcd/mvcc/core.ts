@@ -10,6 +10,7 @@ import {
 } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch, Store } from '../../replication/tables/index.ts'
+import { type JobEvents, JobMachine, type JobReads } from '../jobs/index.ts'
 import { Applier } from './applier.ts'
 import { Catalog, readCatalog } from './catalog.ts'
 import { clusterVersionMax, decodeCommand, versionOfCommand } from './command-codec.ts'
@@ -33,6 +34,7 @@ import {
   type WatchStream,
 } from './contract.ts'
 import { HistoryMeter } from './history-meter.ts'
+import { jobTableOf } from './job-table.ts'
 import { KeySpace } from './key-space.ts'
 import {
   createLeaderTasks,
@@ -76,6 +78,8 @@ export interface ConsistentCoreOptions {
   readonly leaseCheckpointMs?: number
   /** A command writes the rows of this many deletions, and defers the others. At least 1. May differ between members. */
   readonly directDeletesMax?: number | undefined
+  /** For the hash of the ids of jobs. Clients should not know it. May differ between members. */
+  readonly hashSeed?: number
 }
 
 const defaultDirectDeletesMax = 8192
@@ -142,6 +146,8 @@ export interface ConsistentCore extends ConsistentCoreReads {
    * Returns false when the store lacks rows that were written to it. A trusted store is not checked.
    */
   load(isTrusted: boolean): Generator<LoadProgress, boolean, void>
+  /** Rebuilds the index of the jobs in slices, which is never saved. Must run too when the store is not empty. */
+  loadIndexes(): Steps<void>
   /**
    * Verifies the store in slices while entries are applied, and yields the bytes of each. Returns false if its rows differ from
    * those that were written, and true if a snapshot replaces them meanwhile. One at a time.
@@ -176,6 +182,8 @@ class Core implements ConsistentCore {
   readonly #leases = new LeaseTable()
   readonly #deadlines: LeaseDeadlines
   readonly #sessions: Sessions
+  readonly #jobs: JobMachine
+  #onJobs: (events: JobEvents | undefined) => void = () => undefined
   readonly #applier: Applier
   readonly #hub: WatchHub
   readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
@@ -214,6 +222,11 @@ class Core implements ConsistentCore {
     this.history = new HistoryMeter(this.#keys)
     this.#sessions = new Sessions(this.#tables, options.sessionLimits ?? defaultSessionLimits)
     this.catalog = new Catalog(this.#tables)
+    this.#jobs = new JobMachine({
+      table: jobTableOf(this.#keys),
+      hashSeed: options.hashSeed ?? 0,
+      hasLease: (id) => this.#leases.has(BigInt.asUintN(64, id)),
+    })
     this.#applier = new Applier({
       applied: this.#applied,
       keys: this.#keys,
@@ -221,6 +234,7 @@ class Core implements ConsistentCore {
       deadlines: this.#deadlines,
       sessions: this.#sessions,
       catalog: this.catalog,
+      jobs: this.#jobs,
       leaseTtlSecondsMin: options.leaseTtlSecondsMin ?? 2,
     })
     this.#hub = new WatchHub(this.#keys, this.#compaction, options.watchLimits ?? defaultWatchLimits)
@@ -313,6 +327,7 @@ class Core implements ConsistentCore {
     if (this.#hub.streams.size > 0 || this.#hub.isCommandPaused) this.#hub.commandApplied(this.#keys.revision)
     // `changed` is undefined if all entries may have changed.
     if (this.catalog.changed?.size !== 0) this.catalog.notify()
+    if (this.#jobs.hasEvents) this.#onJobs(this.#jobs.takeEvents())
     return applied
   }
 
@@ -396,6 +411,14 @@ class Core implements ConsistentCore {
 
   get compactionFinishedRevision(): number {
     return Math.max(0, this.#compaction.finishedRevision)
+  }
+
+  *loadIndexes(): Steps<void> {
+    try {
+      yield* this.#jobs.load()
+    } catch (error) {
+      throw asDamage(error)
+    }
   }
 
   *load(isTrusted: boolean): Generator<LoadProgress, boolean, void> {
@@ -501,6 +524,7 @@ class Core implements ConsistentCore {
     this.#applied.term = 0
     this.#leases.clear()
     this.#sessions.clear()
+    this.#jobs.clear()
     this.#compaction.clear()
     this.history.restart(0)
     this.#deadlines.stop()
@@ -514,7 +538,14 @@ class Core implements ConsistentCore {
       head: (head) => {
         installed = head
       },
-      ...restoredRows({ keys: this.#keys, leases: this.#leases, sessions: this.#sessions, catalog, gaps }),
+      ...restoredRows({
+        keys: this.#keys,
+        leases: this.#leases,
+        sessions: this.#sessions,
+        jobs: this.#jobs,
+        catalog,
+        gaps,
+      }),
     })
     const generation = this.#generation
     return {
@@ -538,6 +569,7 @@ class Core implements ConsistentCore {
         this.catalog.replace(catalog)
         this.#hub.finishRestore()
         this.catalog.notify()
+        this.#onJobs(undefined)
       },
     }
   }
@@ -634,6 +666,15 @@ class Core implements ConsistentCore {
 
   openWatchStream(onReady: () => void): WatchStream {
     return new ClientWatchStream(this.#hub, onReady)
+  }
+
+  get jobs(): JobReads {
+    this.#assertWhole()
+    return this.#jobs.reads
+  }
+
+  followJobs(listener: (events: JobEvents | undefined) => void): void {
+    this.#onJobs = listener
   }
 
   // ---- leases ---------------------------------------------------------------------------------------------

@@ -1,4 +1,5 @@
 import { emptyBytes } from '../../base/util/index.ts'
+import { queueOf } from '../jobs/index.ts'
 import { decodeCommand } from './command-codec.ts'
 import type { Operation, TransactionOperation, WriteCommand } from './contract.ts'
 
@@ -46,6 +47,15 @@ function describeWrite(write: WriteCommand): CommandDescription {
       return describeTransaction(write, '')
     case 'catalogTransaction':
       return describeTransaction(write.transaction, listText(write.additions.map(({ prefix }) => prefix)))
+    case 'jobs': {
+      const { operations, task } = write.jobs
+      const texts = [
+        ...operations.map((each) => `${each.kind} ${queueOf(each)}`),
+        ...(task ? [task.kind] : []),
+      ]
+      const changes = write.keys === undefined ? [] : [...changesOf(write.keys.transaction, false)]
+      return { kind: 'jobs', text: listText(texts) || 'work that is due', changes }
+    }
     case 'compact':
       return { kind: 'compaction', text: `up to revision ${write.revision}`, changes: [] }
     case 'leaseGrant':

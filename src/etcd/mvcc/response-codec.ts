@@ -6,6 +6,7 @@ import {
   QuorateError,
   unreachable,
 } from '../../base/util/index.ts'
+import { decodeWriteJobsResponse, encodeWriteJobsResponse } from '../codec/index.ts'
 import type { Applied, DeleteRangeResult, KeyValue, OperationResult, RangeResult } from './contract.ts'
 
 /**
@@ -21,6 +22,7 @@ const kindCode = {
   done: 6,
   doneBefore: 7,
   refused: 8,
+  jobs: 9,
 } as const
 
 type Result = Applied['result']
@@ -43,6 +45,10 @@ function writeResult(writer: ByteWriter, result: Result): void {
       writer.u8(kindCode.leaseGrant)
       writer.u64(result.id)
       writer.varint(result.ttlSeconds)
+      return
+    case 'jobs':
+      writer.u8(kindCode.jobs)
+      writer.sized(encodeWriteJobsResponse(result))
       return
     case 'done':
     case 'doneBefore':
@@ -112,6 +118,8 @@ function readResult(reader: ByteReader): Result {
   switch (kind) {
     case kindCode.leaseGrant:
       return { kind: 'leaseGrant', id: reader.u64(), ttlSeconds: reader.varint() }
+    case kindCode.jobs:
+      return { kind: 'jobs', ...decodeWriteJobsResponse(reader.sized()) }
     case kindCode.done:
       return { kind: 'done' }
     case kindCode.doneBefore:

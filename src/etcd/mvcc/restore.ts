@@ -2,6 +2,7 @@
 import { freeMemory, QuorateError } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch } from '../../replication/tables/index.ts'
+import type { JobMachine } from '../jobs/index.ts'
 import { decodeCatalogEntry } from './catalog.ts'
 import type { KeySpace } from './key-space.ts'
 import { decodeLease, type LeaseTable } from './lease-table.ts'
@@ -15,6 +16,7 @@ export interface RestoredState {
   readonly keys: KeySpace
   readonly leases: LeaseTable
   readonly sessions: Sessions
+  readonly jobs: JobMachine
   /** Collects the entries, because the catalog is replaced at once. */
   readonly catalog: CatalogEntry[]
   readonly gaps: RevisionGaps
@@ -25,10 +27,11 @@ export function restoredRows({
   keys,
   leases,
   sessions,
+  jobs,
   catalog,
   gaps,
 }: RestoredState): Omit<SnapshotRows, 'head'> {
-  const add = (table: 'leases' | 'sessions', key: Uint8Array, value: Uint8Array): void => {
+  const add = (table: 'leases' | 'sessions' | 'jobs', key: Uint8Array, value: Uint8Array): void => {
     if (keys.tables.get(table, key) !== undefined)
       throw new QuorateError('data-damaged', `a snapshot contains a row of ${table} twice`)
     keys.tables.put(table, key, value, undefined)
@@ -45,6 +48,10 @@ export function restoredRows({
     catalog: (key, value) => {
       add('sessions', key, value)
       catalog.push(decodeCatalogEntry(key, value))
+    },
+    job: (key, value) => {
+      add('jobs', key, value)
+      jobs.restore(key, value)
     },
     revision: (key, value) => {
       const [revision, sub] = [revisionOfKey(key), subOfKey(key)]

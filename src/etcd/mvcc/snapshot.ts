@@ -7,7 +7,7 @@ import {
   latin1FromBytes,
   QuorateError,
 } from '../../base/util/index.ts'
-import type { KeyRange, Pair } from '../../replication/tables/index.ts'
+import { type KeyRange, keySizeMax, type Pair } from '../../replication/tables/index.ts'
 import { catalogRowKeySizeMax, catalogRowsPrefix } from './catalog.ts'
 import { leaseRowKeySize, leaseRowsPrefix } from './lease-table.ts'
 import { readRevision, writeRevision } from './meta-row.ts'
@@ -22,14 +22,15 @@ import { prefixRange, type StateTable, type Tables } from './tables.ts'
  * each byte.
  *   snapshot = item*;  item = u8 kind | sized key | sized value
  *
- * A snapshot has only what cannot be derived: leases, sessions with their responses, the catalog, and all records since
- * the last compaction. The receiver rebuilds the key index, `history`, and the keys attached to leases.
+ * A snapshot has only what cannot be derived: leases, sessions with their responses, the catalog, the rows of
+ * jobs, and all records since the last compaction.
+ * The receiver rebuilds the key index, `history`, and the keys attached to leases.
  */
 const snapshotVersion = 1
 export const chunkSize: number = 64 * 1024
 const rowsPerSlice = 512
 
-export const itemKind = { head: 1, lease: 2, session: 3, revision: 4, end: 5, catalog: 6 } as const
+export const itemKind = { head: 1, lease: 2, session: 3, revision: 4, end: 5, catalog: 6, job: 7 } as const
 
 /** The part of the state that is not in a table. */
 export interface SnapshotHead {
@@ -53,8 +54,8 @@ interface Section {
 /**
  * Encodes the state as of one applied index while later commands are applied.
  *
- * Records never change. So it is enough to stop at the revision of the snapshot and to pause compaction. Rows of leases
- * and sessions do change. When a command writes one that is not copied yet, `beforeWrite` saves the old value, which is
+ * Records never change. So it is enough to stop at the revision of the snapshot and to pause compaction. Rows of leases,
+ * sessions and jobs do change. When a command writes one that is not copied yet, `beforeWrite` saves the old value, which is
  * sent at the end.
  */
 export class SnapshotEncoder {
@@ -81,6 +82,7 @@ export class SnapshotEncoder {
       prefixSection('sessions', itemKind.session, sessionRowsPrefix),
       prefixSection('sessions', itemKind.session, responseRowsPrefix),
       prefixSection('sessions', itemKind.catalog, catalogRowsPrefix),
+      { table: 'jobs', kind: itemKind.job, range: {} } as const,
     ]
     const range = { first: revisionKey((after ?? -1) + 1, 0), end: revisionKey(head.revision + 1, 0) }
     this.#sections = [
@@ -92,14 +94,14 @@ export class SnapshotEncoder {
 
   /** Called before a row is written. */
   beforeWrite(table: StateTable, key: Uint8Array, old: Uint8Array | undefined): void {
-    if (table !== 'sessions' && !(table === 'leases' && key[0] === leaseRowsPrefix)) return
+    if (table === 'revisions' || this.#isCopied(table, key)) return
     const name = rowName(table, key)
-    if (this.#before.has(name) || this.#isCopied(table, key)) return
+    if (this.#before.has(name)) return
     this.#before.set(name, { table, pair: old === undefined ? undefined : { key, value: old } })
   }
 
   #isCopied(table: StateTable, key: Uint8Array): boolean {
-    const section = this.#sections.find((one) => one.table === table && one.prefix === key[0])
+    const section = this.#sections.find((one) => one.table === table && (one.prefix ?? key[0]) === key[0])
     if (section === undefined) return true
     if (section !== this.#sections[0] || this.#next === undefined) return false
     return compareBytes(key, this.#next) < 0
@@ -134,7 +136,8 @@ export class SnapshotEncoder {
       if (!mayChange) {
         this.#gaps.add(revisionOfKey(key), subOfKey(key), recordSize(value) === skipMarkSize)
         this.#item(kind, key, value.subarray(0, recordSize(value)))
-      } else if (!this.#before.has(rowName(table, key))) this.#item(kind, key, value)
+      } else if (this.#before.size === 0 || !this.#before.has(rowName(table, key)))
+        this.#item(kind, key, value)
       if (++rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize) return true
       this.#next = keyAfter(key)
       return false
@@ -188,6 +191,7 @@ function prefixSection(table: StateTable, kind: number, prefix: number): Section
 /** Kind of the item for a row that may change. */
 function kindOfRow(table: StateTable, key: Uint8Array): number {
   if (table === 'leases') return itemKind.lease
+  if (table === 'jobs') return itemKind.job
   return key[0] === catalogRowsPrefix ? itemKind.catalog : itemKind.session
 }
 
@@ -220,6 +224,7 @@ export interface SnapshotRows {
   lease(key: Uint8Array, value: Uint8Array): void
   session(key: Uint8Array, value: Uint8Array): void
   catalog(key: Uint8Array, value: Uint8Array): void
+  job(key: Uint8Array, value: Uint8Array): void
   /** Most items are records, so they are not copied: `value` is valid only during the call. */
   revision(key: Uint8Array, value: Uint8Array): void
 }
@@ -278,6 +283,7 @@ export class SnapshotDecoder {
       return isRow(sessionRowsPrefix, sessionRowKeySize) || isRow(responseRowsPrefix, responseRowKeySize)
     if (kind === itemKind.catalog)
       return key[0] === catalogRowsPrefix && key.length > 1 && key.length <= catalogRowKeySizeMax
+    if (kind === itemKind.job) return key.length > 0 && key.length <= keySizeMax
     if (kind !== itemKind.revision) return true
     return key.length === revisionKeySize && compareBytes(key, this.#lastRevision) > 0
   }
@@ -300,6 +306,9 @@ export class SnapshotDecoder {
         return
       case itemKind.catalog:
         this.#sink.catalog(key, value)
+        return
+      case itemKind.job:
+        this.#sink.job(key, value)
         return
       case itemKind.revision:
         this.#lastRevision = key

@@ -17,6 +17,7 @@ export type StateItem =
   | { readonly kind: 'lease'; readonly lease: LeaseRecord }
   | { readonly kind: 'change'; readonly revision: number; readonly sub: number; readonly record: Record }
   | { readonly kind: 'catalog'; readonly entry: CatalogEntry }
+  | { readonly kind: 'job'; readonly key: Uint8Array; readonly value: Uint8Array }
 
 /** Reads a snapshot. Errors: as `SnapshotDecoder`. */
 export class StateItemReader {
@@ -27,6 +28,7 @@ export class StateItemReader {
     session: () => undefined,
     catalog: (key, value) =>
       void this.#items.push({ kind: 'catalog', entry: decodeCatalogEntry(key, value) }),
+    job: (key, value) => void this.#items.push({ kind: 'job', key, value }),
     revision: (key, value) => {
       const [revision, sub] = [revisionOfKey(key), subOfKey(key)]
       this.#items.push({ kind: 'change', revision, sub, record: decodeRecord(copyBytes(value)) })
@@ -66,6 +68,9 @@ export function* encodeStateItems(items: Iterable<StateItem>): Generator<Uint8Ar
         break
       case 'change':
         add(itemKind.revision, revisionKey(item.revision, item.sub), encodeRecord(item.record))
+        break
+      case 'job':
+        add(itemKind.job, item.key, item.value)
         break
       case 'catalog': {
         const { name, version, value } = item.entry

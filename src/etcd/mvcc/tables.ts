@@ -11,7 +11,14 @@ import { recordSize } from './rows.ts'
 
 /** All tables except `meta`, whose only row holds the content hash and so cannot be part of it. */
 export type StateTable = Exclude<TableName, 'meta'>
-export const stateTables: readonly StateTable[] = ['links', 'history', 'revisions', 'leases', 'sessions']
+export const stateTables: readonly StateTable[] = [
+  'links',
+  'history',
+  'revisions',
+  'leases',
+  'sessions',
+  'jobs',
+]
 
 const tableSeed: Readonly<Record<StateTable, number>> = {
   links: 0x6c69_6e6b,
@@ -19,6 +26,7 @@ const tableSeed: Readonly<Record<StateTable, number>> = {
   revisions: 0x7265_7669,
   leases: 0x6c65_6173,
   sessions: 0x7365_7373,
+  jobs: 0x6a6f_6273,
 }
 
 /** Hash of a row. It depends only on table, key and value. */

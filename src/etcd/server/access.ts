@@ -13,6 +13,7 @@ import {
   watchToken,
 } from '../../cluster/auth/index.ts'
 import { type GrpcCall, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
+import { workerKeysOf } from '../job-service/index.ts'
 import {
   type Applied,
   everyKey,
@@ -31,7 +32,7 @@ type Client = Pick<GrpcCall, 'metadata' | 'clientName'>
  * The user of a call: from its token, else from the client's certificate. Undefined: it has neither. Error:
  * `auth-token-invalid`.
  */
-function userOf({ authenticator }: NodeAccess, call: Client): string | undefined {
+export function userOf({ authenticator }: NodeAccess, call: Client): string | undefined {
   const token = tokenOf(call)
   return token === undefined ? call.clientName : authenticator.userOfToken(token)
 }
@@ -120,9 +121,12 @@ function pairsIn(result: Applied['result'] | OperationResult): readonly KeyValue
   }
 }
 
-/** For `checkLease`: the keys that are attached to a lease on this member. */
+/** For `checkLease`: the keys that are attached to a lease on this member, and those that guard its workers. */
 export function leaseKeysOf({ core }: EtcdNode): LeaseKeys {
-  return (lease, skipTo) => core.leaseKeys(lease, skipTo)
+  return function* (lease, skipTo) {
+    yield* workerKeysOf(core, lease)
+    yield* core.leaseKeys(lease, skipTo)
+  }
 }
 
 /**

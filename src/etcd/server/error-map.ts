@@ -51,8 +51,9 @@ const grpcForms = {
   'offset-out-of-range': notApplied('unknown'),
   // No status after which a client retries the call by itself.
   'records-pending': { status: grpcStatus.deadlineExceeded, text: undefined, outcome: 'applied' },
-  'job-not-found': notApplied('unknown'),
+  'job-not-found': notApplied('notFound', 'quorate: job not found'),
   'job-failed': notApplied('unknown'),
+  'job-lock-lost': notApplied('unknown'),
   'permission-denied': notApplied('permissionDenied', 'etcdserver: permission denied'),
   'user-name-empty': notApplied('invalidArgument', 'etcdserver: user name is empty'),
   'user-exists': notApplied('failedPrecondition', 'etcdserver: user name already exists'),

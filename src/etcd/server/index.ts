@@ -18,7 +18,7 @@
  * - node.ts: the needs of the services. methods.ts: the steps that all methods share.
  * - access.ts: the permission for each method, and the checks of reads and writes. watch-access.ts: the same for watchers.
  * - One file for each service: kv.ts with range-stream.ts, watch.ts, lease.ts, cluster.ts, maintenance.ts, auth.ts.
- *   records.ts, backup.ts and log.ts are Quorate's own.
+ *   records.ts, jobs.ts, backup.ts and log.ts are Quorate's own.
  * - lock.ts, election.ts: services that call the others for their client. contenders.ts has the recipe, inner-calls.ts the calls.
  * - read-scheduler.ts: keeps large reads from blocking the event loop. transaction-reads.ts: the limit for reads.
  * - deadline-leases.ts: leases that end at a time of the wall clock.
@@ -38,6 +38,7 @@ import { backupService } from './backup.ts'
 import { clusterService } from './cluster.ts'
 import { electionService } from './election.ts'
 import { innerMethods } from './inner-calls.ts'
+import { jobsService } from './jobs.ts'
 import { kvService } from './kv.ts'
 import { LeaderMonitor } from './leader-monitor.ts'
 import { leaseService } from './lease.ts'
@@ -89,6 +90,7 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
     ...clusterService(node),
     ...maintenanceService(node, monitor),
     ...recordsService(node),
+    ...jobsService(node, monitor),
     ...backupService(node, monitor),
     ...logService(node),
     ...membersViewService(node),

@@ -215,7 +215,7 @@ async function compact(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promi
   return encodeHeaderResponse({ header: headerAt(node, revision) })
 }
 
-function checkSize(node: EtcdNode, bytes: Uint8Array): void {
+export function checkSize(node: EtcdNode, bytes: Uint8Array): void {
   const { requestBytesMax } = node.options
   if (bytes.length <= requestBytesMax) return
   throw new QuorateError('request-too-large', `${bytes.length} bytes, the limit is ${requestBytesMax}`)

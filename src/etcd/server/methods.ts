@@ -318,6 +318,8 @@ export function costOf(write: WriteCommand): number {
         (cost, { value }) => cost + keyBytes + value.length,
         costOfOperation(write.transaction),
       )
+    case 'jobs':
+      return write.keys === undefined ? 0 : costOf({ kind: 'catalogTransaction', ...write.keys })
     default:
       return 0
   }

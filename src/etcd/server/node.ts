@@ -6,6 +6,7 @@ import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
 import type { MembersViewResponse } from '../codec/index.ts'
+import type { JobService } from '../job-service/index.ts'
 import type {
   Applied,
   CommandDescription,
@@ -39,6 +40,8 @@ export interface EtcdNode {
   readonly proposalFailed?: () => void
   /** Changes keys and appends records to topics. Default: the member has no topics. */
   readonly transact?: TransactRecords
+  /** Default: the member has no job queues. */
+  readonly jobs?: JobService
   /** Default: the member has no topics. */
   readonly topicBackups?: TopicBackupSource
   /** One step of the restore of a topic. The step and the result are JSON. Default: the member has no topics. */

@@ -1,12 +1,12 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { AclDirectory, authorize } from '../../cluster/auth/index.ts'
 import { type GrpcCall, type GrpcMethod, guardOf } from '../../net/grpc/index.ts'
-import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts'
+import { decodeTransactRequest, encodeTransactResponse, type TransactRequest } from '../codec/index.ts'
 import { currentAccessVersion } from '../mvcc/index.ts'
 import { awaitPermissions, checkUser, checkWrite } from './access.ts'
 import { checkedTransaction, transactionResponse } from './kv.ts'
 import { headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
-import type { EtcdNode } from './node.ts'
+import type { AttachedRecord, EtcdNode } from './node.ts'
 import { checkReadsOfWrite } from './transaction-reads.ts'
 
 /** quorate.Records of docs/quorate.proto: transactions that change keys and append records to topics. */
@@ -41,11 +41,6 @@ async function transact(
       'invalid-argument',
       'Transact takes no session: put a compare into the transaction',
     )
-  const topicRecords = records.map(({ headers, timestamp, ...record }) => ({
-    ...record,
-    ...(timestamp !== undefined && { timestamp }),
-    headers: headers.map(({ name: key, value }) => ({ key, value })),
-  }))
   const options = {
     ...waitOptions(node, call),
     commandBytesMax: node.options.requestBytesMax,
@@ -53,7 +48,7 @@ async function transact(
     guard,
   }
   await checkReadsOfWrite(node, call, transaction)
-  const done = await node.transact(transaction, topicRecords, options)
+  const done = await node.transact(transaction, attachedRecords(records), options)
   return encodeTransactResponse({
     txn: transactionResponse(headerAt(node, done.revision), done.result),
     records: done.records.map(({ partition, offset = -1 }) => ({ partition, offset })),
@@ -64,10 +59,22 @@ async function transact(
 function checkTopics(node: EtcdNode, acls: AclDirectory, call: GrpcCall, topics: ReadonlySet<string>): void {
   checkUser(node, call, (control, user) => {
     const source = { users: control, rules: () => acls.at(control.version) }
-    const permissions = authorize(source, { user, host: call.peer.replace(/:\d*$/, '') })
+    const permissions = authorize(source, { user, host: hostOf(call) })
     for (const topic of topics) {
       if (!permissions.allows('write', 'topic', topic))
         throw new QuorateError('permission-denied', `no permission to write to the topic ${topic}`)
     }
   })
+}
+
+export function hostOf({ peer }: GrpcCall): string {
+  return peer.replace(/:\d*$/, '')
+}
+
+export function attachedRecords(records: TransactRequest['records']): AttachedRecord[] {
+  return records.map(({ headers, timestamp, ...record }) => ({
+    ...record,
+    ...(timestamp !== undefined && { timestamp }),
+    headers: headers.map(({ name: key, value }) => ({ key, value })),
+  }))
 }

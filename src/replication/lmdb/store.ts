@@ -130,8 +130,8 @@ class LmdbStore implements StoreBackend {
   readonly #about: Table
   #fileBytes: number
   #isWriting = false
-  /** The size that is reported during a commit, because the statistics of lmdb include the new pages before they are durable. */
-  #usedBytesBeforeWrite = 0
+  /** The sizes that are reported during a commit, because the statistics of lmdb include new pages before they are durable. */
+  #usedBytesBeforeWrite = { used: 0, jobs: 0 }
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
   #failure: QuorateError | undefined
 
@@ -223,7 +223,7 @@ class LmdbStore implements StoreBackend {
     const { pageSize, lastPageNumber } = statisticsOf(this.#root)
     return {
       total: Math.max(this.#fileBytes, (lastPageNumber + 1) * pageSize),
-      used: this.#isWriting ? this.#usedBytesBeforeWrite : this.#usedBytes(),
+      ...(this.#isWriting ? this.#usedBytesBeforeWrite : this.#usedBytes()),
     }
   }
 
@@ -240,11 +240,11 @@ class LmdbStore implements StoreBackend {
     if (this.#failure === undefined) await this.#root.close()
   }
 
-  #usedBytes(): number {
+  #usedBytes(): Omit<StoreSize, 'total'> {
     const { root, free, pageSize } = statisticsOf(this.#root)
     let usedPages = metaPages + pagesOf(root) + pagesOf(free)
     for (const table of tableNames) usedPages += pagesOf(statisticsOf(this.#tables[table]))
-    return usedPages * pageSize
+    return { used: usedPages * pageSize, jobs: pagesOf(statisticsOf(this.#tables.jobs)) * pageSize }
   }
 
   #openCursor(database: Table, slice: Slice): Iterator<Pair, unknown> {

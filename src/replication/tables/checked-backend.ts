@@ -35,6 +35,7 @@ const tableSeed: Readonly<Record<TableName, number>> = {
   revisions: 4,
   leases: 5,
   sessions: 6,
+  jobs: 7,
 }
 
 /** Returns true if a release without checksums has written the rows of `backend`. */

@@ -5,7 +5,7 @@
  * Keys are compared as unsigned bytes. A key has 1 to `keySizeMax` bytes, a value at most 2^31 - 1. index.ts has the rules for
  * the ownership of bytes.
  */
-export type TableName = 'meta' | 'links' | 'history' | 'revisions' | 'leases' | 'sessions'
+export type TableName = 'meta' | 'links' | 'history' | 'revisions' | 'leases' | 'sessions' | 'jobs'
 export const tableNames: readonly TableName[] = [
   'meta',
   'links',
@@ -13,6 +13,7 @@ export const tableNames: readonly TableName[] = [
   'revisions',
   'leases',
   'sessions',
+  'jobs',
 ]
 
 /** The limit of LMDB. The kv module shortens longer keys of clients so that their order stays the same. */
@@ -31,8 +32,8 @@ export type TableChanges = {
 }
 export type Batch = readonly TableChanges[]
 
-/** Size on the disk: `total` includes free pages and reserved space, `used` does not. */
-export type StoreSize = { total: number; used: number }
+/** Size on the disk: `total` includes free pages and reserved space, `used` does not. `jobs` is that table's part of it. */
+export type StoreSize = { total: number; used: number; jobs: number }
 
 export interface StoreReader {
   get(table: TableName, key: Uint8Array): Uint8Array | undefined

@@ -44,6 +44,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     revisions: new OrderedEntries(),
     leases: new OrderedEntries(),
     sessions: new OrderedEntries(),
+    jobs: new OrderedEntries(),
   })
 }
 
@@ -51,7 +52,8 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
   const { schedule, random, fault, keepsFreePages = false } = options
   let state: 'open' | 'closed' | 'crashed' = 'open'
   let inProgress: Work | undefined
-  let usedBytes = sizeOf(tables)
+  let usedBytes = sizeOf(tables, tableNames)
+  let jobBytes = sizeOf(tables, ['jobs'])
   let peakBytes = usedBytes
   let borrowed: Uint8Array = emptyBytes
 
@@ -114,12 +116,14 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
       assertOrdered(batch)
       return perform(() => {
         for (const { table, changes } of batch) {
+          const bytesBefore = usedBytes
           for (const { key, value } of changes) {
             usedBytes -= entrySize(tables[table].get(key))
             if (value === undefined) tables[table].remove(key)
             else tables[table].set({ key, value: value.slice() })
             usedBytes += value === undefined ? 0 : key.length + value.length
           }
+          if (table === 'jobs') jobBytes += usedBytes - bytesBefore
         }
       })
     },
@@ -127,9 +131,10 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
       return perform(() => {
         for (const table of tableNames) tables[table].clear()
         usedBytes = 0
+        jobBytes = 0
       })
     },
-    sizeBytes: () => ({ total: keepsFreePages ? peakBytes : usedBytes, used: usedBytes }),
+    sizeBytes: () => ({ total: keepsFreePages ? peakBytes : usedBytes, used: usedBytes, jobs: jobBytes }),
     close() {
       assertOpen()
       assert(inProgress === undefined, 'a store is closed between commits')
@@ -171,9 +176,9 @@ function assertOrdered(batch: Batch): void {
   }
 }
 
-function sizeOf(tables: Tables): number {
+function sizeOf(tables: Tables, names: readonly TableName[]): number {
   let size = 0
-  for (const table of tableNames) {
+  for (const table of names) {
     for (const entry of tables[table].toArray()) size += entrySize(entry)
   }
   return size

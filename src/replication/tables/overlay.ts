@@ -157,6 +157,7 @@ function createLayer(): Layer {
     revisions: new OrderedEntries(),
     leases: new OrderedEntries(),
     sessions: new OrderedEntries(),
+    jobs: new OrderedEntries(),
   }
 }
 

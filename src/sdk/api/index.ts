@@ -29,6 +29,6 @@ export type {
   WatchOptions,
 } from './contract.ts'
 export { lendKeys } from './lent-keys.ts'
-export type { KeyTransaction, OpenTransaction, Participant } from './transaction.ts'
+export type { Committer, KeyTransaction, OpenTransaction, Participant } from './transaction.ts'
 export { checkOptions, optionHint, refuseOptions } from './unknown-options.ts'
 export type { KeyVersions, PutVersionOptions, Version, VersionOptions, Versions } from './versions.ts'

@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
-/** The calls of a transaction. Only job queues use the last two. */
+/** The calls of a transaction. Only job queues use the last one. */
 const callNames = [
   'get',
   'getText',
@@ -16,8 +16,7 @@ const callNames = [
   'addJob',
   'cancelJob',
   'postponeJob',
-  'getTexts',
-  'assumeText',
+  'committer',
 ] as const
 
 type Call = (...given: unknown[]) => unknown

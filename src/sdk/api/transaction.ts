@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
-import type { Key, PutOptions, RecordInput } from './contract.ts'
+import type { Key, PutOptions, RecordInput, TransactionInput } from './contract.ts'
 
 /** The keys as a transaction sees them: as they were at its first read, with its own changes. */
 export interface KeyTransaction {
@@ -22,8 +22,16 @@ export interface OpenTransaction extends KeyTransaction {
   appendLater(record: Promise<RecordInput>): void
   /** Runs `work` after the earlier work for this key. The commit waits for it, and fails if it does. */
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result>
+  /** Returns who commits this run, and creates it at the first call. Without one, the store does. */
+  committer<Own extends Committer>(create: () => Own): Own
   /** Calls `listener` when this run has committed, with undefined, or else with the reason. */
   onEnd(listener: (error: unknown) => void): void
+}
+
+/** Commits a transaction together with changes of its own. */
+export interface Committer {
+  /** Resolves with false if the compares, or its own conditions, do not hold. */
+  commit(input: TransactionInput, signal: AbortSignal): Promise<boolean>
 }
 
 /** A topic or a queue. It brings its own calls, because its code is loaded only with its first use. */

@@ -78,7 +78,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
     entropy: createNodeEntropy(),
     closing: closing.signal,
   })
-  const { calls, holdings, view } = RemoteStore.partsOf(store)
+  const { calls, holdings, view, jobPort } = RemoteStore.partsOf(store)
   const findBrokers = async (): Promise<readonly Address[]> =>
     settings.brokers ?? (await toldBrokers({ view, endpoints }))
   const route = async () => ({ ...routeOf(settings, await findBrokers()), findBrokers })
@@ -98,7 +98,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const channel: Client['channel'] = (name, given) =>
     loadChannels().openChannel({ recipes, closing: closing.signal, hosts }, name, given)
   const keys = Object.assign(store, recipes)
-  const messaging = lazyMessaging({ route, registry, calls, time, keys }, holdings)
+  const messaging = lazyMessaging({ route, registry, calls, time, keys, jobPort }, holdings)
   return Object.assign(keys, redisCalls, { ...messaging, channel })
 }
 

@@ -61,6 +61,8 @@ export interface CallRequest {
 export interface Call {
   /** Ends the call without another event. */
   cancel(): void
+  /** Sends another request of an endless call. */
+  send(message: Uint8Array): void
   /** While a call is paused, the server may send only the rest of its window. */
   setPaused(isPaused: boolean): void
 }
@@ -141,6 +143,11 @@ export class Connection {
     const stream = new Stream(request, handlers, {
       cancel: () => this.#cancel(stream),
       resume: () => this.#grant(stream),
+      send: () => {
+        if (!this.#streams.has(stream.id)) return
+        this.#send(stream)
+        this.#flushLater()
+      },
     })
     if (this.#nextStreamId > streamIdMax) this.leave('all stream ids of the connection are used')
     const isFull = this.#streams.size + this.#waiting.size >= callCountMax
@@ -200,7 +207,7 @@ export class Connection {
       )
       this.#sendWindow -= size
       stream.sendWindow -= size
-      stream.unsent = isLast ? undefined : unsent.subarray(size)
+      stream.unsent = isLast ? stream.later?.shift() : unsent.subarray(size)
     }
     if (this.#blocked.size > 0) this.#blocked.delete(stream)
   }
@@ -431,6 +438,7 @@ export class Connection {
 interface StreamActions {
   cancel(): void
   resume(): void
+  send(): void
 }
 
 /** One call and its HTTP/2 stream. */
@@ -439,6 +447,8 @@ class Stream implements Call {
   id = 0
   sendWindow = 0
   unsent: Uint8Array | undefined
+  /** Further requests, which wait behind `unsent`. */
+  later: Uint8Array[] | undefined
   /** Received since the last WINDOW_UPDATE of this stream. */
   consumedBytes = 0
   isPaused = false
@@ -481,6 +491,14 @@ class Stream implements Call {
     if (this.#isOver) return
     this.#isOver = true
     this.#actions.cancel()
+  }
+
+  send(message: Uint8Array): void {
+    if (this.#isOver) return
+    this.later ??= []
+    this.later.push(frameMessage(message))
+    if (this.id !== 0) this.unsent ??= this.later.shift()
+    this.#actions.send()
   }
 
   setPaused(isPaused: boolean): void {

@@ -49,7 +49,7 @@ export interface Method<Request, Response> {
   readonly decode: (bytes: Uint8Array) => Response
 }
 
-function method<Request, Response>(
+export function method<Request, Response>(
   path: string,
   encode: (request: Request) => Uint8Array,
   decode: (bytes: Uint8Array) => Response,

@@ -47,6 +47,8 @@ import type { Messaging } from '../messaging/index.ts'
 import { type Client, type Coordination, TtlLeases } from '../recipes/index.ts'
 import { Credentials, type Login } from './credentials.ts'
 import type { Discovery } from './discovery.ts'
+import type { JobPort } from '../jobs/index.ts'
+import { remoteJobPort } from './job-port.ts'
 import { ClientLease } from './leases.ts'
 import { readLongList } from './long-list.ts'
 import type { Members } from './members.ts'
@@ -92,10 +94,11 @@ export class RemoteStore
   }
 
   /** What the other parts of a client need, and programs must not see. */
-  static partsOf(store: RemoteStore): { calls: Calls; holdings: Holdings; view: Discovery['view'] } {
+  static partsOf(store: RemoteStore): { calls: Calls; holdings: Holdings; view: Discovery['view']; jobPort: JobPort } {
     const wait = readFields('topic', undefined, callFields)
     const view = async () => await store.#call(methods.viewMembers, {}, 'localRead', wait)
-    return { calls: store.#calls, holdings: store.#holdings, view }
+    const jobPort = remoteJobPort({ members: store.#members, credentials: store.#credentials, call: (...given) => store.#call(...given) })
+    return { calls: store.#calls, holdings: store.#holdings, view, jobPort }
   }
 
   /** For the option `ttlSeconds`. Programs do not see it. */

@@ -18,6 +18,6 @@ export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messag
   return {
     topicTransaction: (work, options) => open().topicTransaction(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => open().topic(name, options),
-    jobs: <Data>(name: string, options?: JobsOptions<Data>) => open().jobs(name, options),
+    jobs: ((name: string, options?: JobsOptions<unknown>) => open().jobs(name, options)) as Messaging['jobs'],
   }
 }

@@ -37,6 +37,7 @@ import { copyList, copyPair, copyPairs, copyTransactionResult } from './copies.t
 import { createEmbeddedEnvironment } from './environment.ts'
 import { Holdings } from './holdings.ts'
 import { loadChannels } from './lazy.cjs'
+import { localJobPort } from './job-port.ts'
 import { HeldLease } from './leases.ts'
 import { lazyMessaging } from './messaging.ts'
 import { isReadOnly, transactionOperation } from './operations.ts'
@@ -128,7 +129,8 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
 
   static messagingOf(node: EmbeddedNode & Coordination): Messaging {
     const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
-    return lazyMessaging({ ...owner, keys: node, registry: node.#server.schemaRegistry.call }, node.#holdings)
+    const jobPort = localJobPort(node.#server.jobs, node.#requests, node.#calls)
+    return lazyMessaging({ ...owner, keys: node, jobPort, registry: node.#server.schemaRegistry.call }, node.#holdings)
   }
 
   /** For the option `ttlSeconds`. Programs do not see it. */

@@ -59,7 +59,7 @@ export class Requests {
     return this.#calls.run(signal, async () => {
       this.#noteRequest()
       if (isOperation(write)) this.check(write)
-      const guard = this.#guardOf(signal)
+      const guard = this.guardOf(signal)
       for (let attempt = 1; ; attempt++) {
         const { result: applied } = await this.#propose(write, { timeoutMs, guard })
         const { revision, result } = applied
@@ -77,7 +77,7 @@ export class Requests {
   }
 
   /** An aborted write that has waited must not undo what the program has written since. */
-  #guardOf(signal: AbortSignal | undefined): WriteGuard | undefined {
+  guardOf(signal: AbortSignal | undefined): WriteGuard | undefined {
     return signal && WriteGuard.ofLocalCall(this.#time, () => signal.aborted)
   }
 
@@ -106,7 +106,7 @@ export class Requests {
       return this.#server.transact(transaction, records, {
         timeoutMs,
         commandBytesMax,
-        guard: this.#guardOf(signal),
+        guard: this.guardOf(signal),
       })
     })
   }

@@ -1,112 +1,81 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type { ClockFollower } from '../../base/io/index.ts'
-import { describeShareGroup, type KafkaClient } from '../../kafka/client/index.ts'
-import {
-  defaultSettings,
-  extentsOf,
-  type JobPriority,
-  prioritiesIn,
-  type Queue,
-  type QueueSettings,
-  releaseMs,
-  type StoredSchedule,
-  stateOf,
-  type UsedPriorities,
-} from '../../kafka/jobs/index.ts'
-import type { Activity } from './activity.ts'
-import { grantPermits, type Taken } from './permits.ts'
+import { type JobName, jobState } from '../../etcd/codec/index.ts'
+import type { Queue } from './new-jobs.ts'
 
-const neverMs = Number.POSITIVE_INFINITY
-const recordsPerLevel = 100
+/** The jobs whose results the current handler awaits. Only a test clock needs to know. */
+const awaitedJobs = new AsyncLocalStorage<Set<JobName>>()
+
+/** Notes that the current handler, if there is one, awaits a job. Returns the function that ends this. */
+export function noteAwaited(job: JobName): () => void {
+  const awaited = awaitedJobs.getStore()?.add(job)
+  return () => void awaited?.delete(job)
+}
 
 /**
- * Tells a test clock whether a queue has work. It asks the cluster, because a worker learns of new jobs and schedules later than
- * the test that has added them. It looks along the way of a job, so it misses none that moves meanwhile.
+ * Tells a test clock whether the queue of a worker has work. It asks the cluster, because a worker learns of a job later than the
+ * test that has added it. A handler that awaits the result of another job has no work until that job is over.
  */
 export class QueueFollower implements ClockFollower {
+  /** Shared by the followers of a queue's workers, which may belong to different clients of one test cluster. */
+  static readonly #all = new Set<QueueFollower>()
+  begunCount = 0
   readonly #queue: Queue
-  readonly #client: KafkaClient
-  readonly #activity: Activity
+  readonly #handlers = new Set<Set<JobName>>()
+  #heldCount = 0
+  #isStopping = false
 
-  constructor(queue: Queue, client: KafkaClient, activity: Activity) {
+  constructor(queue: Queue) {
     this.#queue = queue
-    this.#client = client
-    this.#activity = activity
   }
 
-  get begunCount(): number {
-    return this.#activity.begunCount
-  }
-
-  async look(): ReturnType<ClockFollower['look']> {
-    const { name, time } = this.#queue
-    const working = { busy: `a handler of the queue ${name} has not returned` }
-    const due = { busy: `a delayed or recurring job of the queue ${name} is due` }
-    if (this.#activity.runningCount > 0) return working
-    const { settings, priorities, occurrenceMs } = await this.#readControl()
-    if (this.#activity.runningCount > 0) return working
-    if (occurrenceMs <= time.wallMs()) return due
-    const nextMs = Math.min(occurrenceMs, await this.#firstDueMs())
-    if (nextMs <= time.wallMs()) return due
-    if (settings.isPaused) return { nextMs }
-    if (!(await Promise.all(priorities.map((each) => this.#hasPending(each)))).includes(true))
-      return { nextMs }
-    const permitMs = await this.#nextPermitMs(settings)
-    return permitMs === undefined
-      ? { busy: `the queue ${name} has pending jobs` }
-      : { nextMs: Math.min(nextMs, permitMs) }
-  }
-
-  async #readControl(): Promise<{
-    settings: QueueSettings
-    priorities: JobPriority[]
-    occurrenceMs: number
-  }> {
-    const { keys } = this.#queue
-    const followed = await keys.follow<QueueSettings & StoredSchedule & UsedPriorities>(keys.control)
-    followed.close()
-    const settings = followed.get(keys.settings) ?? defaultSettings
-    const times = [...followed].map(
-      ([key, { nextMs }]) => (key.startsWith(keys.schedules) && nextMs) || neverMs,
-    )
-    return {
-      settings,
-      priorities: prioritiesIn(followed.get(keys.priorities)),
-      occurrenceMs: settings.isPaused ? neverMs : Math.min(...times),
+  following<Job>(handler: (job: Job) => unknown): (job: Job) => Promise<unknown> {
+    return async (job) => {
+      const awaited = new Set<JobName>()
+      this.#handlers.add(awaited)
+      try {
+        return await awaitedJobs.run(awaited, handler, job)
+      } finally {
+        this.#handlers.delete(awaited)
+        this.begunCount++
+      }
     }
   }
 
-  /** The clock need not stop each time that a job changes its level. No job is due before the records in front of it leave. */
-  async #firstDueMs(): Promise<number> {
-    const queue = this.#queue
-    const times = (await extentsOf(this.#client, queue.topics.delayed)).map(
-      async ({ start, end, ...place }) => {
-        const page = await queue.read(this.#client, { ...place, offset: start }, recordsPerLevel)
-        const nowMs = queue.time.wallMs()
-        const [firstMs = neverMs, ...laterMs] = page.records.map((record) => releaseMs(record, nowMs))
-        if (firstMs <= nowMs) return firstMs
-        const unreadMs = page.end < end ? Math.max(firstMs, ...laterMs) : neverMs
-        return Math.max(firstMs, Math.min(unreadMs, ...page.records.map((record) => stateOf(record).dueMs)))
-      },
-    )
-    return Math.min(...(await Promise.all(times)))
+  began(): void {
+    this.begunCount++
+    if (this.#heldCount++ === 0) QueueFollower.#all.add(this)
   }
 
-  async #hasPending(priority: JobPriority): Promise<boolean> {
-    const topic = this.#queue.topics[priority]
-    const group = await describeShareGroup(this.#client, topic)
-    const begun = group?.partitions.filter((each) => each.topic === topic) ?? []
-    if (begun.some(({ records = 0 }) => records > 0)) return true
-    const extents = await extentsOf(this.#client, topic)
-    return extents.some(({ partition }) => !begun.some((each) => each.partition === partition))
+  ended(): void {
+    this.begunCount++
+    if (--this.#heldCount === 0) QueueFollower.#all.delete(this)
   }
 
-  /** Undefined if a job can start now. */
-  async #nextPermitMs({ rateLimit }: QueueSettings): Promise<number | undefined> {
-    if (rateLimit === undefined) return undefined
-    const { keys, time } = this.#queue
-    const { taken = [] } = (await keys.get<{ taken: Taken }>(keys.permits)) ?? {}
-    const nowMs = time.wallMs()
-    const { count, waitMs } = grantPermits(taken, rateLimit, 1, nowMs)
-    return count > 0 ? undefined : nowMs + waitMs
+  stop(): void {
+    this.#isStopping = true
+  }
+
+  async look(): ReturnType<ClockFollower['look']> {
+    const { client, name } = this.#queue
+    const { time } = client.link
+    if (this.#isStopping) return { nextMs: Number.POSITIVE_INFINITY }
+    const working = { busy: `a handler of the queue ${name} has not returned` }
+    if (this.#heldCount > this.#waitingHandlers.length) return working
+    const [queue] = (await client.read('describe', { queue: name, withSettings: false, keysMax: 0 })).queues
+    const waiting = [...QueueFollower.#all]
+      .filter((each) => each.#queue.name === name && each.#queue.client.link.time.testClock === time.testClock)
+      .flatMap((each) => each.#waitingHandlers)
+    if ((queue?.runs ?? 0) > waiting.length) return working
+    for (const job of this.#waitingHandlers.flatMap((awaited) => [...awaited])) {
+      const { status } = await client.read('get', job)
+      if (status === undefined || status.state >= jobState.finished) return working
+    }
+    const nextMs = queue?.nextWorkMs || Number.POSITIVE_INFINITY
+    return nextMs <= time.wallMs() ? { busy: `a delayed or recurring job of the queue ${name} is due` } : { nextMs }
+  }
+
+  get #waitingHandlers(): Set<JobName>[] {
+    return [...this.#handlers].filter(({ size }) => size > 0)
   }
 }

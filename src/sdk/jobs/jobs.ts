@@ -1,437 +1,325 @@
-import { copyBytes, emptyBytes, present, QuorateError } from '../../base/util/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
+import { type ConfigureQueue, type JobOperation, type JobResult, jobState, type ListedJob as ListedMessage, type QueueInfo } from '../../etcd/codec/index.ts'
+import { topicOfQueue } from '../../etcd/job-service/index.ts'
+import { jobLimits } from '../../etcd/jobs/index.ts'
+import type { OpenTransaction, Participant } from '../api/index.ts'
+import { booleanValue, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
+import { readFormat } from '../topics/index.ts'
+import { type Sending, traceSend } from '../tracing/index.ts'
+import type { JobClient } from './client.ts'
+import { noteAwaited } from './clock-follower.ts'
+import type * as api from './contract.ts'
+import { type CheckedJob, checkedJob, checkedJobs, encoded, type Queue, queues, traced } from './new-jobs.ts'
 import {
-  countJobs,
-  type DeadJob,
-  DeadLetters,
-  dataOf,
-  type FoundJob,
-  type JobCounts,
-  type JobKeys,
-  type JobStatus,
-  type ListedState,
-  listedStates,
-  listJobs,
-  oldestPendingMs,
-  type QueueSettings,
-  type QueueStats,
-  type RateLimit,
-  type Removal,
-  type StoredSchedule,
-  type StoredStatus,
-  statsOf,
-  statusOf,
-} from '../../kafka/jobs/index.ts'
-import { type OpenTransaction, type Participant, refuseOptions } from '../api/index.ts'
-import { booleanValue, bytes, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
-import { type Codec, type KafkaLink, readFormat } from '../topics/index.ts'
-import { beginSend, type Sending, traceSend } from '../tracing/index.ts'
-import { addJob, addJobs, type CheckedJob } from './adder.ts'
-import type {
-  AddedJob,
-  AddJobOptions,
-  CreateQueueOptions,
-  DeadLetter,
-  DeadLetterOptions,
-  DrainOptions,
-  JobPage,
-  Jobs,
-  JobsOptions,
-  JobWorker,
-  ListedJob,
-  ListJobsOptions,
-  NewJob,
-  ResultOptions,
-  RunningJob,
-  Schedule,
-  ScheduleOptions,
-  TransactionKeys,
-  WorkOptions,
-} from './contract.ts'
-import { drainQueue } from './drain.ts'
-import {
-  callable,
-  count,
-  delay,
-  duration,
-  jobFields,
-  readRateLimit,
-  readSchedule,
-  readSignal,
-  shortText,
-  signalField,
-  timeout,
-  timerMsMax,
-  within,
+  callable, count, delay, jobFields, jsonOf, readKeyLimits, readRateLimit, readSchedule, readSignal, readWork, shortText, signalField,
+  timeout, timerMsMax, within,
 } from './options.ts'
-import { StatusCalls } from './status-calls.ts'
-import { JobStore } from './store.ts'
-import { resultOf, type WatchLimits, watchStatus } from './watch.ts'
+import { letterOf, listedOf, resultOf, scheduleOf, settingsOf, stateNames, statusOf } from './shown.ts'
+import { checkTakeover, createOrTakeOver } from './takeover.ts'
+import { callsIn } from './transaction.ts'
+import { watchStatus } from './watch.ts'
 import { Worker } from './worker.ts'
 
-/** With its headers and an error, a job still fits into a record of 1 MB. */
-const dataBytesMax = 512 * 1024
-/** Each worker holds the data of all schedules. */
-const scheduleBytesMax = 16 * 1024
-/** The longest name of a topic, without ".jobs.delayed". */
-const nameLengthMax = 236
-const concurrencyMax = 10_000
-const listLimit = { byDefault: 100, max: 1_000 } as const
-const stopMs = { byDefault: 30_000, atClose: 2_000 } as const
-const hourMs = 3_600_000
+const stopMs = 30_000
+/** The jobs of one `addAll` that wait for their result at the same time. */
+const addsMax = 500
+const addFields = { ...jobFields, ...signalField }
 
-type SignalOption = Pick<AddJobOptions, 'signal'>
+type SignalOption = Pick<api.AddJobOptions, 'signal'>
 
-/** Checks the arguments of each call. */
-export class OpenJobs<Data, Result = unknown, Progress = unknown>
-  implements Jobs<Data, Result, Progress>, Participant<TransactionKeys>
-{
+/** Checks the arguments of each call, and turns it into operations and reads. The types of data and results are the caller's. */
+export class OpenJobs implements Participant<api.TransactionKeys> {
   readonly name: string
   readonly topic: string
-  readonly #store: JobStore
-  readonly #statuses: StatusCalls
-  readonly #codec: Codec<Data>
-  readonly #keepsResults: boolean
+  readonly #queue: Queue
 
   /** It does no I/O. Error `invalid-argument`. */
-  constructor(link: KafkaLink, name: string, options?: JobsOptions<Data>, keys?: JobKeys) {
-    if (typeof name !== 'string' || !/^[\w.-]+$/.test(name) || name.length > nameLengthMax) {
+  constructor(client: JobClient, name: string, options?: unknown) {
+    if (typeof name !== 'string' || !/^[\w.-]+$/.test(name) || name.length > jobLimits.nameLength) {
       const found = typeof name === 'string' ? JSON.stringify(name) : describe(name)
-      throw invalid(
-        `jobs: the name must have 1 to ${nameLengthMax} letters, digits, ".", "_" or "-", not ${found}`,
-      )
+      throw invalid(`jobs: the name must have 1 to ${jobLimits.nameLength} letters, digits, ".", "_" or "-", not ${found}`)
     }
-    this.name = name
-    this.#store = new JobStore(link, name, keys)
-    this.#statuses = new StatusCalls(this.#store)
-    this.topic = this.#store.queue.topics.normal
     const { format, results } = readFields('jobs', options, { format: readFormat, results: booleanValue })
-    this.#codec = format as Codec<Data>
-    this.#keepsResults = results
+    this.name = name
+    this.topic = topicOfQueue(name)
+    this.#queue = { client, name, codec: format, keepsResults: results, destination: { system: 'quorate', name } }
+    queues.set(this, this.#queue)
   }
 
-  async create(options?: CreateQueueOptions): Promise<void> {
+  #write(operation: JobOperation, signal: AbortSignal | undefined): Promise<JobResult> {
+    const { link, writer } = this.#queue.client
+    return link.calls.run(signal, () => writer.write(operation, signal))
+  }
+
+  async #changes(call: string, operation: JobOperation, options: unknown): Promise<boolean> {
+    return (await this.#write(operation, readSignal(call, options))).changed
+  }
+
+  async create(options?: api.CreateQueueOptions): Promise<void> {
     const { adopt, signal } = readFields('create', options, { adopt: booleanValue, ...signalField })
-    if (adopt) this.#store.adopt()
-    await this.#store.run(signal, async () => undefined)
-  }
-
-  async add(data: Data, options?: AddJobOptions): Promise<AddedJob> {
-    const { signal, ...fields } = readFields('add', options, { ...jobFields, ...signalField })
-    const job = this.#checked('add', data, fields)
-    const send = (sending?: Sending) => this.#store.run(signal, () => addJob(this.#store, job, { sending }))
-    return await traceSend(this.#store.destination, send, ({ id }) => ({ 'message.id': id }))
-  }
-
-  async addAll(given: readonly NewJob<Data>[], options?: SignalOption): Promise<AddedJob[]> {
-    const signal = readSignal('addAll', options)
-    if (!Array.isArray(given)) throw invalid(`addAll needs an array of jobs, not ${describe(given)}`)
-    const jobs = Array.from(given, (job, i): CheckedJob => {
-      const { data, ...fields } = readFields(`addAll: job ${i}`, job, {
-        ...jobFields,
-        data: (each) => each as Data,
-      })
-      return this.#checked(`addAll: job ${i}`, data, fields)
+    const { link } = this.#queue.client
+    await link.calls.run(signal, async () => {
+      const kafka = await link.client()
+      await checkTakeover(kafka, this.topic, adopt)
+      await createOrTakeOver(kafka, this.topic)
     })
-    const send = (sending?: Sending) =>
-      this.#store.run(signal, () => addJobs(this.#store, jobs, { signal, sending }))
-    return await traceSend(this.#store.destination, send, ({ length }) => ({ 'batch.message_count': length }))
+    await this.#write({ kind: 'bridge', bridge: { queue: this.name, topicId: '' } }, signal)
   }
 
-  #checked(call: string, data: Data, fields: Omit<CheckedJob, 'value' | 'hasStatus'>): CheckedJob {
-    if (fields.replace && fields.id === undefined) throw invalid(`${call}: replace needs an id`)
-    const hasStatus = fields.id !== undefined || this.#keepsResults
-    return { ...fields, hasStatus, value: this.#encode(call, data, dataBytesMax) }
+  // ---- adding -----------------------------------------------------------------------------------------------------
+
+  async add(data: unknown, options?: api.AddJobOptions): Promise<api.AddedJob> {
+    const fields = readFields('add', options, addFields)
+    const job = checkedJob(this.#queue, 'add', data, fields)
+    const send = (sending?: Sending) => this.#add(job, sending, fields.signal)
+    return await traceSend(this.#queue.destination, send, ({ id }) => ({ 'message.id': id }))
   }
 
-  #encode(call: string, data: Data, bytesMax: number): Uint8Array {
-    const value = bytes(this.#codec.encode(data), `${call}: the data`)
-    if (value.length <= bytesMax) return value
-    throw new QuorateError(
-      'request-too-large',
-      `a job has ${value.length} bytes, and ${bytesMax} is the limit`,
-    )
+  async #add({ job, replace }: CheckedJob, sending: Sending | undefined, signal: AbortSignal | undefined): Promise<api.AddedJob> {
+    const { changed } = await this.#write({ kind: 'add', add: { queue: this.name, job: traced(job, sending), replace } }, signal)
+    return { id: job.id, isNew: changed }
   }
 
-  // ---- jobs with a status -----------------------------------------------------------------------------------------
+  async addAll(given: readonly api.NewJob<unknown>[], options?: SignalOption): Promise<api.AddedJob[]> {
+    const signal = readSignal('addAll', options)
+    const jobs = checkedJobs(this.#queue, 'addAll', given)
+    const send = async (sending?: Sending): Promise<api.AddedJob[]> => {
+      const added: api.AddedJob[] = []
+      // All lanes share it, and the first that fails ends it for the others.
+      const left = (function* () {
+        yield* jobs.entries()
+      })()
+      const lane = async (): Promise<void> => {
+        for (const [at, job] of left) added[at] = await this.#add(job, sending, signal)
+      }
+      await Promise.all(Array.from({ length: Math.min(addsMax, jobs.length) }, lane))
+      return added
+    }
+    return await traceSend(this.#queue.destination, send, ({ length }) => ({ 'batch.message_count': length }))
+  }
 
-  async get(id: string, options?: SignalOption): Promise<JobStatus<Result, Progress> | undefined> {
-    shortText(id, 'get: the id')
-    const stored = await this.#onKeys('get', options, () => this.#statuses.get(id))
-    return stored && this.#statusOf(id, stored)
+  joinTransaction(transaction: OpenTransaction, owner: object): Partial<api.TransactionKeys> | undefined {
+    return owner === this.#queue.client.link.keys ? callsIn(transaction, this.#queue) : undefined
+  }
+
+  // ---- single jobs ------------------------------------------------------------------------------------------------
+
+  async get(id: string, options?: SignalOption): Promise<api.JobStatus | undefined> {
+    const request = { queue: this.name, id: readId(id, 'get') }
+    const { status } = await this.#queue.client.read('get', request, readSignal('get', options))
+    return status && statusOf(status)
   }
 
   async cancel(id: string, options?: SignalOption): Promise<boolean> {
-    shortText(id, 'cancel: the id')
-    return await this.#onKeys('cancel', options, () => this.#statuses.cancel(id))
+    return await this.#changes('cancel', { kind: 'cancel', cancel: { queue: this.name, id: readId(id, 'cancel') } }, options)
   }
 
   async postpone(id: string, delayMs: number, options?: SignalOption): Promise<boolean> {
-    shortText(id, 'postpone: the id')
-    const checkedMs = delay(delayMs, 'postpone: delayMs')
-    return await this.#onKeys('postpone', options, () => this.#statuses.postpone(id, checkedMs))
+    const postpone = { queue: this.name, id: readId(id, 'postpone'), delayMs: delay(delayMs, 'postpone: delayMs') }
+    return await this.#changes('postpone', { kind: 'postpone', postpone }, options)
   }
 
-  async *watch(id: string, options?: SignalOption): AsyncGenerator<JobStatus<Result, Progress>, undefined> {
-    shortText(id, 'watch: the id')
-    for await (const stored of this.#watch(id, { signal: readSignal('watch', options) }))
-      yield this.#statusOf(id, stored)
+  async sendEvent(id: string, name: string, value: unknown = null, options?: SignalOption): Promise<boolean> {
+    const send = {
+      queue: this.name,
+      id: readId(id, 'sendEvent'),
+      name: shortText(name, 'sendEvent: the name'),
+      value: jsonOf(value, 'sendEvent: the value', jobLimits.valueBytes),
+    }
+    return await this.#changes('sendEvent', { kind: 'send', send }, options)
+  }
+
+  async *watch(id: string, options?: SignalOption): AsyncGenerator<api.JobStatus, undefined> {
+    for await (const status of watchStatus(this.#queue, readId(id, 'watch'), { signal: readSignal('watch', options) }))
+      yield statusOf(status)
     return undefined
   }
 
-  async result(id: string, options?: ResultOptions): Promise<Result> {
-    shortText(id, 'result: the id')
+  async result(id: string, options?: api.ResultOptions): Promise<unknown> {
     const limits = readFields('result', options, { waitMs: optional(timeout), ...signalField })
-    let last: StoredStatus | undefined
-    for await (const stored of this.#watch(id, limits)) last = stored
-    return resultOf(id, present(last, 'a watch ends with a status')) as Result
-  }
-
-  async *#watch(id: string, limits: WatchLimits): AsyncGenerator<StoredStatus, undefined> {
-    const { link, queue } = this.#store
-    await link.calls.run(limits.signal, () => this.#statuses.get(id))
-    return yield* watchStatus({ statuses: queue.statuses, time: link.time }, id, limits)
-  }
-
-  /** The types of results and of progress are what the caller expects. */
-  #statusOf(id: string, stored: StoredStatus): JobStatus<Result, Progress> {
-    return statusOf(id, stored) as JobStatus<Result, Progress>
-  }
-
-  // ---- in a transaction -------------------------------------------------------------------------------------------
-
-  joinTransaction(transaction: OpenTransaction, owner: object): Partial<TransactionKeys> | undefined {
-    if (owner !== this.#store.link.keys) return undefined
-    const defer = <Value>(id: string, work: () => Promise<Value>): Promise<Value> =>
-      transaction.defer(this.#store.queue.keys.ofJob(id), work)
-    const statuses = new StatusCalls(this.#store, transaction)
-    return {
-      addJob: (_, data, options) => {
-        const job = this.#checked('addJob', data as unknown as Data, readFields('addJob', options, jobFields))
-        const sending = beginSend(this.#store.destination)
-        let added: AddedJob | undefined
-        transaction.onEnd((error) => {
-          this.#store.noteFailure(error)
-          sending?.end(error, { 'message.id': added?.id })
-        })
-        return defer(job.id ?? '', async () => {
-          added = await this.#store.run(undefined, () => addJob(this.#store, job, { sending, transaction }))
-          return added
-        })
-      },
-      cancelJob: (_, id, options?: unknown) => {
-        refuseOptions('cancelJob', options)
-        return defer(shortText(id, 'cancelJob: the id'), () => statuses.cancel(id))
-      },
-      postponeJob: (_, id, delayMs, options?: unknown) => {
-        refuseOptions('postponeJob', options)
-        const checkedMs = delay(delayMs, 'postponeJob: delayMs')
-        return defer(shortText(id, 'postponeJob: the id'), () => statuses.postpone(id, checkedMs))
-      },
+    const forget = noteAwaited({ queue: this.name, id: readId(id, 'result') })
+    try {
+      const statuses = await Array.fromAsync(watchStatus(this.#queue, id, limits), (status) =>
+        status.state >= jobState.finished ? status : undefined,
+      )
+      return resultOf(present(statuses.at(-1), 'a watch ends with a job that is over'))
+    } finally {
+      forget()
     }
   }
 
-  #onKeys<Value>(call: string, options: unknown, work: () => Promise<Value>): Promise<Value> {
-    return this.#store.link.calls.run(readSignal(call, options), work)
-  }
+  // ---- workers ----------------------------------------------------------------------------------------------------
 
-  // ---- workers and counts -----------------------------------------------------------------------------------------
-
-  async work(
-    handler: (job: RunningJob<Data, Result, Progress>) => unknown,
-    options?: WorkOptions<Data>,
-  ): Promise<JobWorker> {
+  async work(handler: (job: api.RunningJob<unknown>) => unknown, options?: api.WorkOptions<unknown>): Promise<api.JobWorker> {
     callable(handler, 'work: the handler')
-    const given = readFields('work', options, {
-      concurrency: count(1, concurrencyMax),
-      attempts: count(5, Number.POSITIVE_INFINITY),
-      interruptions: count(6, Number.POSITIVE_INFINITY),
-      timeoutMs: (ms, name) =>
-        ms === undefined || ms === Number.POSITIVE_INFINITY ? undefined : within(1, timerMsMax)(ms, name),
-      backoffMs: optional(duration),
-      backoffMsMax: optional(duration),
-      retryIf: optional(callable<NonNullable<WorkOptions<Data>['retryIf']>>),
-      onError: optional(callable<NonNullable<WorkOptions<Data>['onError']>>),
+    const worker = new Worker(this.#queue, { ...readWork(options), handler })
+    const { link, workers } = this.#queue.client
+    await link.calls.run(undefined, () => {
+      workers.add(worker)
+      void link.calls.track(worker.ended).then(() => workers.delete(worker))
+      return worker.start()
     })
-    const { backoffMs = 1_000, backoffMsMax = Math.max(backoffMs, hourMs) } = given
-    const settings = {
-      ...given,
-      backoffMs,
-      backoffMsMax,
-      handler,
-      codec: this.#codec,
-      keepsResults: this.#keepsResults,
+    const stop: api.JobWorker['stop'] = async (given) => {
+      const { timeoutMs = stopMs } = readFields('stop', given, { timeoutMs: optional(timeout) })
+      await worker.stop(Math.min(timeoutMs, timerMsMax))
     }
-    const { link } = this.#store
-    await link.calls.run(undefined, () => this.#store.requireKeys())
-    return await this.#store.run(undefined, async (client) => {
-      const worker = new Worker(this.#store, client, settings)
-      const forget = link.beforeClose(() => worker.stop(stopMs.atClose))
-      void link.calls.track(worker.ended).then(forget)
-      await worker.start()
-      const stop: JobWorker['stop'] = async (stopOptions) => {
-        const fields = readFields('stop', stopOptions, { timeoutMs: optional(timeout) })
-        await worker.stop(Math.min(fields.timeoutMs ?? stopMs.byDefault, timerMsMax))
-      }
-      return { stop, [Symbol.asyncDispose]: () => stop() }
-    })
+    return { stop, [Symbol.asyncDispose]: () => stop() }
   }
 
-  async counts(options?: SignalOption): Promise<JobCounts> {
-    return await this.#store.run(readSignal('counts', options), (client) =>
-      countJobs(this.#store.queue, client),
-    )
+  // ---- counts and lists -------------------------------------------------------------------------------------------
+
+  async #describe(call: string, options: unknown, withSettings = false): Promise<QueueInfo | undefined> {
+    const request = { queue: this.name, withSettings, keysMax: 0 }
+    return (await this.#queue.client.read('describe', request, readSignal(call, options))).queues[0]
   }
 
-  async stats(options?: SignalOption): Promise<QueueStats> {
-    return await this.#store.run(readSignal('stats', options), (client) => statsOf(this.#store.queue, client))
+  async counts(options?: SignalOption): Promise<api.JobCounts> {
+    const { waiting = 0, running = 0, delayed = 0, sleeping = 0, dead = 0 } = (await this.#describe('counts', options)) ?? {}
+    return { pending: waiting + running, delayed: delayed + sleeping, dead }
+  }
+
+  async stats(options?: SignalOption): Promise<api.QueueStats> {
+    const queue = await this.#describe('stats', options)
+    const { waiting = 0, running = 0, delayed = 0, overdue = 0, sleeping = 0, dead = 0, workers = 0 } = queue ?? {}
+    return { waiting, running, delayed, overdue, sleeping, dead, workers }
   }
 
   async oldestPendingMs(options?: SignalOption): Promise<number | undefined> {
-    const signal = readSignal('oldestPendingMs', options)
-    return await this.#store.run(signal, (client) => oldestPendingMs(this.#store.queue, client))
+    return (await this.#describe('oldestPendingMs', options))?.oldestPendingMs || undefined
   }
 
-  async list(given: ListedState, options?: ListJobsOptions): Promise<JobPage<Data, Progress>> {
-    const state = oneOf(listedStates)(given ?? null, 'list: the state')
-    const { signal, ...page } = readFields('list', options, {
-      limit: count(listLimit.byDefault, listLimit.max),
+  async list(given: api.JobState, options?: api.ListJobsOptions): Promise<api.JobPage<unknown>> {
+    const state = jobState[oneOf(stateNames)(given ?? null, 'list: the state')]
+    const { signal, limit, after = '' } = readFields('list', options, {
+      limit: count(100, jobLimits.listed),
       after: optional(shortText),
       ...signalField,
     })
-    const found = await this.#store.run(signal, (client) =>
-      listJobs(this.#store.queue, client, { state, ...page }),
-    )
-    return { jobs: found.jobs.map((job) => this.#listedOf(job)), next: found.next }
+    const { client, name: queue, codec } = this.#queue
+    const { jobs, next } = await client.read('list', { queue, state, limit, after, dataBytesMax: undefined }, signal)
+    return { jobs: jobs.map((job) => listedOf(codec, job)), next: next || undefined }
   }
 
-  #listedOf(job: FoundJob): ListedJob<Data, Progress> {
-    const { id, priority, failures: attempts } = job.state
-    const value = copyBytes(job.record.value ?? emptyBytes)
-    const status = job.status && (statusOf(id, job.status) as JobStatus<never, Progress>)
-    return { id, data: this.#decoded(value), bytes: value, priority, attempts, dueMs: job.dueMs, status }
+  async drain(options?: api.DrainOptions): Promise<number> {
+    const { delayed, finished, signal } = readFields('drain', options, { delayed: booleanValue, finished: booleanValue, ...signalField })
+    const pending = delayed ? [jobState.delayed, jobState.sleeping, jobState.waiting] : [jobState.waiting]
+    if (delayed && finished) throw invalid('drain: finished excludes delayed, because it leaves all jobs that are not over')
+    let removedCount = 0
+    for (const state of finished ? [jobState.finished, jobState.cancelled] : pending) removedCount += await this.#drain(state, signal)
+    return removedCount
   }
 
-  async drain(options?: DrainOptions): Promise<number> {
-    const fields = readFields('drain', options, { delayed: booleanValue, ...signalField })
-    return await this.#store.run(fields.signal, (client) => drainQueue(this.#store, client, fields))
+  async #drain(state: number, signal: AbortSignal | undefined): Promise<number> {
+    for (let removedCount = 0; ; ) {
+      const { count: some } = await this.#write({ kind: 'drain', drain: { queue: this.name, state } }, signal)
+      removedCount += some
+      if (some < jobLimits.drained) return removedCount
+    }
   }
 
   // ---- settings and schedules -------------------------------------------------------------------------------------
 
-  async settings(options?: SignalOption): Promise<QueueSettings> {
-    return await this.#onKeys('settings', options, () => this.#store.queue.settings())
+  async settings(options?: SignalOption): Promise<api.QueueSettings> {
+    return settingsOf(await this.#describe('settings', options, true))
   }
 
   async pause(options?: SignalOption): Promise<void> {
-    await this.#set('pause', options, { isPaused: true })
+    await this.#configure('pause', options, { isPaused: true })
   }
 
   async resume(options?: SignalOption): Promise<void> {
-    await this.#set('resume', options, { isPaused: false })
+    await this.#configure('resume', options, { isPaused: false })
   }
 
-  async setRateLimit(limit: RateLimit | undefined, options?: SignalOption): Promise<void> {
-    await this.#set('setRateLimit', options, { rateLimit: readRateLimit(limit) })
+  async setRateLimit(limit: api.RateLimit | undefined, options?: SignalOption): Promise<void> {
+    await this.#configure('setRateLimit', options, { rate: readRateLimit(limit, 'setRateLimit') ?? { count: 0, perMs: 0 } })
   }
 
   async setConcurrency(limit: number | undefined, options?: SignalOption): Promise<void> {
-    const concurrency = optional(within(1, 1e9))(limit, 'setConcurrency: the limit')
-    await this.#set('setConcurrency', options, { concurrency })
+    const concurrency = optional(within(1, 1e9))(limit, 'setConcurrency: the limit') ?? 0
+    await this.#configure('setConcurrency', options, { concurrency })
   }
 
-  #set(call: string, options: unknown, changes: Partial<QueueSettings>): Promise<void> {
-    return this.#onKeys(call, options, () => this.#store.queue.changeSettings(changes))
+  async setKeyLimits(limits: api.KeyLimits | undefined, options?: SignalOption): Promise<void> {
+    await this.#configure('setKeyLimits', options, { keys: readKeyLimits(limits) })
   }
 
-  async schedule(name: string, data: Data, options: ScheduleOptions): Promise<Schedule<Data>> {
+  #configure(call: string, options: unknown, changes: Partial<ConfigureQueue>): Promise<boolean> {
+    const unchanged = { isPaused: undefined, concurrency: undefined, rate: undefined, keys: undefined }
+    return this.#changes(call, { kind: 'configure', configure: { queue: this.name, ...unchanged, ...changes } }, options)
+  }
+
+  async schedule(name: string, data: unknown, options: api.ScheduleOptions): Promise<api.Schedule<unknown>> {
     shortText(name, 'schedule: the name')
-    const { rules, signal } = readSchedule(options, this.#keepsResults)
-    const value = this.#encode('schedule', data, scheduleBytesMax)
-    const stored = await this.#store.run(signal, async () => {
-      if (rules.priority !== undefined) await this.#store.preparePriority(rules.priority)
-      return await this.#store.schedules.put(name, rules, value)
-    })
-    return this.#scheduleOf(name, stored)
+    const { rules, signal } = readSchedule(options, this.#queue.keepsResults)
+    const schedule = { ...rules, name, data: encoded(this.#queue, 'schedule', data, jobLimits.scheduleBytes), nextMs: 0, lastMs: 0 }
+    const result = await this.#write({ kind: 'schedule', schedule: { queue: this.name, schedule } }, signal)
+    return scheduleOf(this.#queue.codec, { ...(result.schedule ?? schedule), data: schedule.data })
   }
 
   async unschedule(name: string, options?: SignalOption): Promise<boolean> {
-    shortText(name, 'unschedule: the name')
-    return await this.#onKeys('unschedule', options, () => this.#store.schedules.delete(name))
+    const unschedule = { queue: this.name, id: shortText(name, 'unschedule: the name') }
+    return await this.#changes('unschedule', { kind: 'unschedule', unschedule }, options)
   }
 
-  async schedules(options?: SignalOption): Promise<Schedule<Data>[]> {
-    const all = await this.#onKeys('schedules', options, () => this.#store.schedules.list())
-    return all.map(([name, stored]) => this.#scheduleOf(name, stored))
-  }
-
-  #scheduleOf(name: string, stored: StoredSchedule): Schedule<Data> {
-    const { timing, nextMs, lastMs, value: _, ...rules } = stored
-    return { name, data: this.#decoded(dataOf(stored)), ...timing, ...rules, nextMs, lastMs }
+  async schedules(options?: SignalOption): Promise<api.Schedule<unknown>[]> {
+    const { schedules = [] } = (await this.#describe('schedules', options, true)) ?? {}
+    return schedules.map((each) => scheduleOf(this.#queue.codec, each)).sort((one, other) => (one.name < other.name ? -1 : 1))
   }
 
   // ---- dead letters -----------------------------------------------------------------------------------------------
 
-  async *deadLetters(options?: SignalOption): AsyncGenerator<DeadLetter<Data>, undefined> {
-    const signal = readSignal('deadLetters', options)
-    const pages = await this.#store.run(signal, async (client) =>
-      new DeadLetters(this.#store.queue, client).pages(),
-    )
-    for (;;) {
-      const { value: page } = await this.#store.run(signal, () => pages.next())
-      if (page === undefined) return
-      for (const job of page.jobs) yield this.#letterOf(job)
+  async *deadLetters(options?: SignalOption): AsyncGenerator<api.DeadLetter<unknown>, undefined> {
+    for await (const page of this.#deadPages(readSignal('deadLetters', options)))
+      for (const job of page) yield letterOf(this.#queue.codec, job)
+    return undefined
+  }
+
+  /** It ends after as many letters as there were at first, because a retried job can die again meanwhile. */
+  async *#deadPages(signal: AbortSignal | undefined): AsyncGenerator<readonly ListedMessage[], void> {
+    const request = { queue: this.name, state: jobState.dead, limit: 250, dataBytesMax: undefined }
+    let left: number | undefined
+    for (let after = ''; ; ) {
+      const { jobs, next, total } = await this.#queue.client.read('list', { ...request, after }, signal)
+      left ??= total
+      yield jobs.slice(0, left)
+      left -= jobs.length
+      after = next
+      if (after === '' || left <= 0) return
     }
   }
 
-  retryDeadLetters(options?: DeadLetterOptions<Data>): Promise<number> {
-    return this.#removeDeadLetters('retryDeadLetters', options, 'retry')
+  retryDeadLetters(options?: api.DeadLetterOptions<unknown>): Promise<number> {
+    return this.#removeDeadLetters('retryDeadLetters', options, (retry) => ({ kind: 'retry', retry }))
   }
 
-  deleteDeadLetters(options?: DeadLetterOptions<Data>): Promise<number> {
-    return this.#removeDeadLetters('deleteDeadLetters', options, 'delete')
+  deleteDeadLetters(options?: api.DeadLetterOptions<unknown>): Promise<number> {
+    return this.#removeDeadLetters('deleteDeadLetters', options, (discard) => ({ kind: 'discard', discard }))
   }
 
-  async #removeDeadLetters(
-    call: string,
-    options: DeadLetterOptions<Data> | undefined,
-    removal: Removal,
-  ): Promise<number> {
+  async #removeDeadLetters(call: string, options: unknown, operationOf: (job: { queue: string; number: number }) => JobOperation): Promise<number> {
     const { where, signal } = readFields(call, options, {
-      where: optional(callable<(letter: DeadLetter<Data>) => boolean>),
+      where: optional(callable<(letter: api.DeadLetter<unknown>) => boolean>),
       ...signalField,
     })
-    return await this.#store.run(signal, async (client) => {
-      let removedCount = 0
-      const letters = new DeadLetters(this.#store.queue, client)
-      for await (const page of letters.pages()) {
-        if (signal?.aborted === true) break
-        const selected = new Set(
-          page.jobs.filter((job) => where === undefined || isSelected(call, where(this.#letterOf(job)))),
-        )
-        await letters.remove(page, selected, removal)
-        removedCount += selected.size
-      }
-      return removedCount
-    })
-  }
-
-  #letterOf({ record, state }: DeadJob): DeadLetter<Data> {
-    const { id, error, stack, failures: attempts } = state
-    const value = copyBytes(record.value ?? emptyBytes)
-    return { id, data: this.#decoded(value), bytes: value, error, stack, attempts, timeMs: record.timestamp }
-  }
-
-  #decoded(value: Uint8Array): Data | undefined {
-    try {
-      return this.#codec.decode(value)
-    } catch {
-      return undefined
+    let removedCount = 0
+    for await (const page of this.#deadPages(signal)) {
+      const selected = page.filter((job) => where === undefined || isSelected(call, where(letterOf(this.#queue.codec, job))))
+      const writes = selected.map(({ status }) => this.#write(operationOf({ queue: this.name, number: status?.number ?? 0 }), signal))
+      removedCount += (await Promise.all(writes)).filter(({ changed }) => changed).length
     }
+    return removedCount
   }
+}
+
+/** The id of a recurring job has the names of its queue and its schedule, so it can be longer than one that a caller chooses. */
+function readId(id: unknown, call: string): string {
+  const isLong = typeof id === 'string' && id.length > jobLimits.textLength && id.length <= 2 * jobLimits.textLength + 16
+  return isLong && id.includes('.jobs/') && id.isWellFormed() ? id : shortText(id, `${call}: the id`)
 }
 
 /** A promise would select every letter. */
 function isSelected(call: string, result: unknown): boolean {
-  if (result instanceof Promise) throw invalid(`${call}: where must not be asynchronous`)
+  if (result instanceof Promise) throw new QuorateError('invalid-argument', `${call}: where must not be asynchronous`)
   return Boolean(result)
 }

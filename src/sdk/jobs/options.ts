@@ -1,7 +1,8 @@
 /** Readers of the arguments of a queue's calls. Error `invalid-argument`. */
 
 import { hasUnsafeInteger, QuorateError } from '../../base/util/index.ts'
-import type { JobPriority, RateLimit, StoredSchedule } from '../../kafka/jobs/index.ts'
+import { type JobSchedule, jobPriority, type KeyLimits, type RetryRules } from '../../etcd/codec/index.ts'
+import { jobLimits } from '../../etcd/jobs/index.ts'
 import {
   abortSignal,
   booleanValue,
@@ -13,12 +14,11 @@ import {
   type Reader,
   readFields,
 } from '../arguments/index.ts'
-import type { ScheduleOptions } from './contract.ts'
+import type { JobPriority, RateLimit, ScheduleOptions, WorkOptions } from './contract.ts'
 
-const textLengthMax = 256
-const everyMsMin = 100
-const dayMs = 86_400_000
-const keepMsMax = 3_650 * dayMs
+const { textLength: textLengthMax, everyMsMin, keepMs: keepMsMax } = jobLimits
+const hourMs = 3_600_000
+export const dayMs: number = 24 * hourMs
 const priority = oneOf(['normal', 'high', 'low'])
 /** The longest time of a timer. */
 export const timerMsMax: number = 2 ** 31 - 1
@@ -31,33 +31,73 @@ export function readSignal(call: string, options: unknown): AbortSignal | undefi
   return readFields(call, options, signalField).signal
 }
 
-export const jobFields: {
-  readonly id: Reader<string | undefined>
-  readonly delayMs: Reader<number>
-  readonly keepMs: Reader<number>
-  readonly replace: Reader<boolean>
-  readonly priority: Reader<JobPriority>
-} = {
-  id: optional(shortText),
+export interface JobFields {
+  readonly id: string | undefined
+  readonly replace: boolean
+  readonly key: string | undefined
+  readonly delayMs: number
+  readonly keepMs: number | undefined
+  readonly priority: JobPriority
+  readonly attempts: number | undefined
+  readonly backoffMs: number | undefined
+  readonly backoffMsMax: number | undefined
+}
+type Readers<Fields> = { readonly [Name in keyof Fields]: Reader<Fields[Name]> }
+
+export const childFields: Readers<Omit<JobFields, 'id' | 'replace'>> = {
+  key: optional(shortText),
   delayMs: (given = 0, name) => delay(given, name),
-  keepMs: (given = dayMs, name) => within(0, keepMsMax)(given, name),
-  replace: booleanValue,
+  keepMs: optional(within(0, keepMsMax)),
   priority,
+  attempts: optional(within(1, Number.POSITIVE_INFINITY)),
+  backoffMs: optional(duration),
+  backoffMsMax: optional(duration),
+}
+export const jobFields: Readers<JobFields> = { id: optional(shortText), replace: booleanValue, ...childFields }
+
+/** Returns the options of `work` with their defaults. */
+export function readWork(options: unknown): Pick<WorkOptions<unknown>, 'timeoutMs' | 'retryIf' | 'onError'> & {
+  readonly concurrency: number
+  readonly retries: RetryRules
+} {
+  const { attempts, interruptions, backoffMs = 1_000, backoffMsMax = Math.max(backoffMs, hourMs), ...others } = readFields('work', options, {
+    concurrency: count(1, jobLimits.slots),
+    attempts: count(5, Number.POSITIVE_INFINITY),
+    interruptions: count(6, Number.POSITIVE_INFINITY),
+    timeoutMs: (ms, name) =>
+      ms === undefined || ms === Number.POSITIVE_INFINITY ? undefined : within(1, timerMsMax)(ms, name),
+    backoffMs: optional(duration),
+    backoffMsMax: optional(duration),
+    retryIf: optional(callable<NonNullable<WorkOptions<unknown>['retryIf']>>),
+    onError: optional(callable<NonNullable<WorkOptions<unknown>['onError']>>),
+  })
+  const retries = {
+    attempts: whole(attempts),
+    interruptions: whole(interruptions),
+    backoffMs: whole(backoffMs),
+    backoffMsMax: whole(backoffMsMax),
+  }
+  return { ...others, retries }
+}
+
+/** The protocol has only whole numbers, and no infinity. */
+export function whole(number: number): number {
+  return Math.min(Math.ceil(number), Number.MAX_SAFE_INTEGER)
 }
 
 /** The difference to a time that has passed is no delay. */
 export function delay(given: unknown, name: string): number {
-  return duration(typeof given === 'number' ? Math.max(given, 0) : given, name)
+  return whole(duration(typeof given === 'number' ? Math.max(given, 0) : given, name))
 }
 
-/** Returns a copy of a result or a progress, as JSON makes it. Also the error `request-too-large`. */
-export function jsonValue(given: unknown, name: string, bytesMax: number): unknown {
-  if (given === undefined) return undefined
+/** Returns a value as JSON, and undefined as the empty text. Also the error `request-too-large`. */
+export function jsonOf(given: unknown, name: string, bytesMax: number): string {
+  if (given === undefined) return ''
   const text = jsonText(given, name)
   // The status of a job is read with `JSON.parse`, which would round a bigint.
   if (hasUnsafeInteger(text)) throw invalid(`${name} has a bigint; convert it to a text`)
   const size = Buffer.byteLength(text)
-  if (size <= bytesMax) return JSON.parse(text)
+  if (size <= bytesMax) return text
   throw new QuorateError(
     'request-too-large',
     `${name} has ${size} bytes of JSON, and ${bytesMax} is the limit`,
@@ -65,7 +105,7 @@ export function jsonValue(given: unknown, name: string, bytesMax: number): unkno
 }
 
 /** What the caller decides of a schedule, besides its data. */
-export type ScheduleRules = Omit<StoredSchedule, 'value' | 'nextMs' | 'lastMs'>
+type ScheduleRules = Omit<JobSchedule, 'name' | 'data' | 'nextMs' | 'lastMs'>
 
 export function readSchedule(
   options: unknown,
@@ -82,28 +122,36 @@ export function readSchedule(
     ...signalField,
   })
   if (overlap === 'skip' && missed === 'all') throw invalid('schedule: overlap "skip" excludes missed "all"')
-  // Only its status tells whether a job is over.
-  const { keepMs = keepsResults ? dayMs : overlap === 'skip' ? 0 : undefined } = given
   const rules = {
-    timing: timingOf(given),
-    missed,
-    ...(overlap === 'skip' && { overlap }),
-    ...(given.priority !== 'normal' && { priority: given.priority }),
-    ...(keepMs !== undefined && { keepMs }),
+    ...timingOf(given),
+    addsAllMissed: missed === 'all',
+    skipsOverlap: overlap === 'skip',
+    priority: jobPriority[given.priority],
+    keepMs: given.keepMs ?? (keepsResults ? dayMs : undefined),
   }
   return { rules, signal }
 }
 
-function timingOf({ cron, timeZone, everyMs }: ScheduleOptions): ScheduleRules['timing'] {
-  if (cron !== undefined && everyMs === undefined) return { cron: cron.trim(), timeZone: timeZone ?? 'UTC' }
+function timingOf({ cron, timeZone, everyMs }: ScheduleOptions): Pick<JobSchedule, 'cron' | 'timeZone' | 'everyMs'> {
+  if (cron !== undefined && everyMs === undefined) return { cron: cron.trim(), timeZone: timeZone ?? 'UTC', everyMs: 0 }
   if (cron !== undefined || everyMs === undefined) throw invalid('schedule needs either cron or everyMs')
   if (timeZone !== undefined) throw invalid('schedule: timeZone applies only to cron')
-  return { everyMs }
+  return { cron: '', timeZone: '', everyMs }
 }
 
-export function readRateLimit(given: unknown): RateLimit | undefined {
+export function readRateLimit(given: unknown, name: string): RateLimit | undefined {
   if (given === undefined) return undefined
-  return readFields('setRateLimit', given, { count: within(1, 1e9), perMs: within(1, keepMsMax) })
+  return readFields(name, given, { count: within(1, 1e9), perMs: within(1, keepMsMax) })
+}
+
+export function readKeyLimits(given: unknown): KeyLimits {
+  const { inOrder, concurrency = 0, rateLimit } = readFields('setKeyLimits', given, {
+    inOrder: booleanValue,
+    concurrency: optional(within(1, 1e9)),
+    rateLimit: readRateLimit,
+  })
+  if (inOrder && concurrency > 1) throw invalid('setKeyLimits: jobs that run in order have a concurrency of 1')
+  return { inOrder, concurrency, rate: rateLimit }
 }
 
 export function shortText(given: unknown, name: string): string {
@@ -137,7 +185,7 @@ export function timeout(given: unknown, name: string): number {
   return given === Number.POSITIVE_INFINITY ? given : duration(given, name)
 }
 
-export function duration(given: unknown, name: string): number {
+function duration(given: unknown, name: string): number {
   if (typeof given === 'number' && given >= 0 && given <= Number.MAX_SAFE_INTEGER) return given
   throw invalid(
     `${name} must be a number of milliseconds, 0 or above and below 2 ** 53, not ${describe(given)}`,

@@ -1,219 +1,297 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import {
-  isOver,
-  type JobState,
-  type OwnStatus,
-  type Report,
-  type Transaction,
-} from '../../kafka/jobs/index.ts'
-import { lendKeys, refuseOptions } from '../api/index.ts'
-import type { RunningJob, TransactionKeys } from './contract.ts'
-import { callable, jsonValue } from './options.ts'
-import type { JobStore } from './store.ts'
+import { copyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { FailRun, JobOperation, JobRun, JobWait, RunId } from '../../etcd/codec/index.ts'
+import { jobLimits, shortened } from '../../etcd/jobs/index.ts'
+import { type OpenTransaction, refuseOptions } from '../api/index.ts'
+import { isTraced, traceProcess } from '../tracing/index.ts'
+import type { Job, RunningJob, TransactionKeys, WorkOptions } from './contract.ts'
+import { stackOf, textOf } from './errors.ts'
+import type { Queue } from './new-jobs.ts'
+import { callable, delay, jsonOf } from './options.ts'
+import { type StepHost, Steps } from './steps.ts'
+import { TransactionJobs } from './transaction.ts'
 
-/** A job that waits or runs for longer learns of its cancellation. Most end before, and need no watch. */
-const watchAfterMs = 250
-const watchRetryMs = 1_000
-/** Each write of a progress is a revision of the key. */
+/** The time in which a handler can undo its work after the worker has given it up. */
+const cleanUpMs = 2_000
 const progressEveryMs = 100
-const progressBytesMax = 4 * 1024
-/** A status is in the store of every voter until `keepMs` has passed. */
-const resultBytesMax = 64 * 1024
 
-/** One delivery of a job to a handler: its signal, its progress, its result and its commit. */
-export class Run {
-  /** Undefined for a plain job. */
-  readonly status: OwnStatus | undefined
-  /** A commit has finished the job, or has found that it is over. So the end of the handler changes nothing. */
-  isSettled = false
-  /** The error of the last commit that has given up because others kept changing its keys. */
-  conflict: QuorateError | undefined
-  readonly #store: JobStore
-  readonly #state: JobState
-  readonly #keepsResult: boolean
-  readonly #aborted = new AbortController()
-  #isOver = false
-  #watchTimer: Timer | undefined
-  #closeWatch: (() => void) | undefined
-  #progress: Pick<Report, 'progress'> = {}
-  #storedProgress = this.#progress
-  #progressWriter: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined
+export interface RunSettings extends Pick<WorkOptions<unknown>, 'retryIf' | 'timeoutMs'> {
+  handler(job: RunningJob<unknown>): unknown
+  report(error: unknown, job?: Job<unknown>): void
+  /** Calls a function of the user, whose error must not end the worker. */
+  guarded<T>(what: string, call: () => T): T | undefined
+}
+
+/** How a handler has ended, or why the worker no longer waits for it. */
+type Ending =
+  | { readonly result: unknown }
+  | { readonly error: unknown }
+  | { readonly waits: readonly JobWait[] }
+  | 'abandoned'
+
+/** What `job.retryAfter` returns. */
+class RetryRequest extends Error {
+  override readonly name = 'RetryRequest'
+  readonly delayMs: number
+
+  constructor(delayMs: number) {
+    super(`the handler has asked for a retry after ${delayMs} ms`)
+    this.delayMs = delayMs
+  }
+}
+
+/** One delivery of a job to a handler: its signal, its progress, its commit, and what its end means. */
+export class Run implements StepHost {
+  readonly queue: Queue
+  readonly message: JobRun
+  readonly #id: RunId
+  readonly #settings: RunSettings
+  readonly #ending = Promise.withResolvers<Ending>()
+  /** Most handlers never look at their signal, use no step and report no progress. */
+  #aborted: AbortController | undefined
+  #steps: Steps | undefined
+  #unsentProgress: string | undefined
+  #isSendingProgress = false
+  #timers: Timer[] | undefined
   #committing: Promise<unknown> | undefined
+  /** The error of the last commit that has given up because others kept changing its keys. */
+  #conflict: unknown
+  #isCommitted = false
+  #isAbandoned = false
+  #isLost = false
+  #isOver = false
 
-  constructor(store: JobStore, state: JobState, keepsResult: boolean) {
-    this.#store = store
-    this.#state = state
-    this.#keepsResult = keepsResult
-    this.status = state.token === '' ? undefined : store.queue.statuses.of(state)
-    if (this.status !== undefined) this.#watchAfter(watchAfterMs)
+  constructor(queue: Queue, message: JobRun, settings: RunSettings) {
+    this.queue = queue
+    this.message = message
+    this.#id = message.run as RunId
+    this.#settings = settings
   }
 
-  get signal(): AbortSignal {
-    return this.#aborted.signal
+  /** Runs the handler, and resolves with what the worker has to report. Undefined: the end of its lease says it. */
+  async run(): Promise<JobOperation | undefined> {
+    let job: RunningJob<unknown>
+    try {
+      job = this.#jobOf(this.queue.codec.decode(copyBytes(this.message.data)))
+    } catch (error) {
+      return this.#failure(error, { error: `its data cannot be decoded: ${textOf(error)}`, isPermanent: true })
+    }
+    const ending = await (isTraced() ? this.#handleTraced(job) : this.#handle(job))
+    this.#isOver = true
+    for (const timer of this.#timers ?? []) timer.cancel()
+    this.#sendProgress()
+    return this.#outcomeOf(ending, job)
   }
 
-  /** What belongs into the next status besides a result. */
-  get report(): Report {
-    return this.#progress
+  /** The job is cancelled. A run that has finished its job is told the same, because it is over too. */
+  cancel(): void {
+    if (!this.#isCommitted && this.#committing === undefined) this.#abort(new QuorateError('cancelled', 'the job was cancelled'))
   }
 
-  /** Settles after a commit that the handler has not awaited. */
-  get committing(): Promise<unknown> | undefined {
-    return this.#committing
+  lose(reason: QuorateError): void {
+    this.#isLost = true
+    this.#abort(reason)
   }
 
-  abort(reason: unknown): void {
-    this.#aborted.abort(reason)
+  /** Aborts the handler, and lets the job return to its queue. */
+  abandon(reason: QuorateError): void {
+    this.#isAbandoned = true
+    this.#abort(reason)
+    this.#after(cleanUpMs, () => this.#ending.resolve('abandoned'))
   }
 
-  jobOf<Data>(data: Data): RunningJob<Data> {
-    const { id, failures, scheduledMs } = this.#state
-    return {
+  get #controller(): AbortController {
+    this.#aborted ??= new AbortController()
+    return this.#aborted
+  }
+
+  #abort(reason: unknown): void {
+    if (!this.#isOver) this.#controller.abort(reason)
+  }
+
+  #after(delayMs: number, act: () => void): void {
+    this.#timers ??= []
+    if (!this.#isOver) this.#timers.push(this.queue.client.link.time.startTimer(delayMs, act))
+  }
+
+  // ---- the handler ------------------------------------------------------------------------------------------------
+
+  #jobOf(data: unknown): RunningJob<unknown> {
+    const { id, key, attempt, scheduledMs } = this.message
+    const controller = (): AbortController => this.#controller
+    const steps = (): Steps => {
+      this.#steps ??= new Steps(this)
+      return this.#steps
+    }
+    const job = {
       id,
       data,
-      attempt: failures + 1,
-      signal: this.signal,
-      ...(scheduledMs > 0 && { scheduledMs }),
-      progress: (value, options?: unknown) => {
+      attempt,
+      get signal(): AbortSignal {
+        return controller().signal
+      },
+      progress: (value: unknown, options?: unknown): void => {
         refuseOptions('progress', options)
         this.#setProgress(value)
       },
-      commit: (work, options?: unknown) => {
+      commit: (work: (keys: TransactionKeys) => Promise<unknown>, options?: unknown) => {
         refuseOptions('commit', options)
         return this.#commit(work)
       },
+      retryAfter: (delayMs: number): Error => new RetryRequest(delay(delayMs, 'retryAfter: the time')),
+      step: (name: string, work: () => unknown) => steps().step(name, work),
+      commitStep: (name: string, work: (keys: TransactionKeys) => Promise<unknown>) => steps().commitStep(name, work),
+      sleep: (name: string, delayMs: number) => steps().sleep(name, delayMs),
+      waitForEvent: (name: string, options: unknown) => steps().waitForEvent(name, options),
+      children: (name: string, queue: object, jobs: unknown, options: unknown) => steps().children(name, queue, jobs, options),
     }
+    if (key !== '') Object.assign(job, { key })
+    if (scheduledMs > 0) Object.assign(job, { scheduledMs })
+    return job as RunningJob<unknown>
   }
 
-  /** What belongs into the status of the finished job. Errors: `invalid-argument`, `request-too-large`. */
-  reportWith(result: unknown): Report {
-    if (!this.#keepsResult || this.status === undefined) return this.#progress
-    return { ...this.#progress, result: { value: jsonValue(result, 'its result', resultBytesMax) } }
+  /** A handler keeps its slot until it returns or its time is over, so that no more run than the user allows. */
+  #handle(job: RunningJob<unknown>): Promise<Ending> {
+    const { handler, timeoutMs } = this.#settings
+    const settle = (ending: Ending): void => this.#ending.resolve(this.#isAbandoned ? 'abandoned' : ending)
+    if (timeoutMs !== undefined)
+      this.#after(timeoutMs, () => {
+        const error = new QuorateError('timeout', `the handler has taken more than ${timeoutMs} ms`)
+        settle({ error })
+        this.#abort(error)
+      })
+    const handle = async (): Promise<unknown> => {
+      const result = await handler(job)
+      if (this.#committing !== undefined) await this.#committing
+      return result
+    }
+    handle().then((result) => settle({ result }), (error: unknown) => settle({ error }))
+    return this.#ending.promise
   }
 
-  /** Afterwards the handler cannot change the status, except by a commit that is under way. */
-  end(): Promise<void> | undefined {
-    this.#isOver = true
-    this.#watchTimer?.cancel()
-    this.#closeWatch?.()
-    return this.#stopProgress()
+  /** The span ends with the run, which can be before the handler returns. */
+  #handleTraced(job: RunningJob<unknown>): Promise<Ending> {
+    return traceProcess(this.queue.destination, {
+      headers: this.message.headers.map(({ name, value }) => [name, value] as const),
+      facts: { 'message.id': job.id, 'quorate.attempt': job.attempt },
+      work: () => this.#handle(job),
+      errorIn(ending) {
+        if (ending === 'abandoned') return job.signal.reason
+        return 'error' in ending && !(ending.error instanceof RetryRequest) ? (ending.error ?? 'thrown') : undefined
+      },
+    })
   }
 
-  // ---- cancellation -----------------------------------------------------------------------------------------------
-
-  #watchAfter(delayMs: number): void {
-    this.#watchTimer = this.#store.link.time.startTimer(delayMs, () => void this.#watch())
+  suspend(waits: readonly JobWait[]): void {
+    if (this.#committing !== undefined) return void this.#committing.then(() => this.suspend(waits))
+    this.#ending.resolve({ waits: [...waits] })
+    this.#abort(new QuorateError('cancelled', 'the job sleeps, and its handler will run again'))
   }
 
-  /** The worker reports that the keys are out of reach when it needs them. */
-  async #watch(): Promise<void> {
-    const { id, token } = this.#state
+  #outcomeOf(ending: Ending, job: RunningJob<unknown>): JobOperation | undefined {
+    const run = this.#id
+    const isThrown = ending !== 'abandoned' && 'error' in ending
+    if (isThrown && !(ending.error instanceof RetryRequest)) this.#settings.report(ending.error, job)
+    if (ending === 'abandoned' || this.#isCommitted) return { kind: 'release', release: run }
+    if ('waits' in ending) return { kind: 'suspend', suspend: { run, waits: ending.waits } }
+    if ('error' in ending) return this.#isLost ? undefined : this.#afterError(ending.error, job)
     try {
-      const followed = await this.#store.queue.statuses.follow(id)
-      this.#closeWatch = followed.close
-      if (this.#isOver) return followed.close()
-      const check = (): void => {
-        const stored = followed.current()
-        const isCancelled = stored?.token !== token || stored.state === 'cancelled'
-        // With a `keepMs` of 0, the commit of the handler deletes the key.
-        if (isCancelled && !this.#isOver && !this.isSettled && this.#committing === undefined)
-          this.abort(new QuorateError('cancelled', 'the job was cancelled'))
-      }
-      followed.onChange(check)
-      check()
+      return this.#finish(ending.result)
     } catch (error) {
-      if (!isQuorateError(error)) throw error
-      this.#closeWatch?.()
-      if (!this.#isOver) this.#watchAfter(watchRetryMs)
+      // A retry would repeat the work, and end in the same way.
+      return this.#failure(error, { isPermanent: true })
     }
+  }
+
+  #afterError(error: unknown, job: RunningJob<unknown>): JobOperation {
+    if (error instanceof RetryRequest) return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
+    // The job is not to blame if others kept changing the keys of its commit.
+    if (error !== undefined && error === this.#conflict) return this.#failure(error, { keepsAttempt: true })
+    const failure = this.#steps?.failure
+    if (failure !== undefined && failure.error === error) return this.#failure(error, { isPermanent: true, step: failure.step })
+    const { guarded, retryIf } = this.#settings
+    return this.#failure(error, { isPermanent: guarded('retryIf', () => retryIf?.(error, job)) === false })
+  }
+
+  /** Returns the report of an error. */
+  failure(error: unknown): JobOperation {
+    return this.#failure(error, { isPermanent: true })
+  }
+
+  #failure(thrown: unknown, fields: Partial<FailRun>): JobOperation {
+    const { error = textOf(thrown), stack = stackOf(thrown), isPermanent = false, keepsAttempt = false, delayMs, step = '' } = fields
+    const texts = { error: shortened(error, jobLimits.errorLength), stack: shortened(stack, jobLimits.stackLength) }
+    return { kind: 'fail', fail: { run: this.#id, ...texts, isPermanent, keepsAttempt, delayMs, step } }
+  }
+
+  /** Errors: `invalid-argument`, `request-too-large`. */
+  #finish(value: unknown): JobOperation {
+    const result = this.queue.keepsResults ? jsonOf(value, 'its result', jobLimits.valueBytes) : undefined
+    return { kind: 'finish', finish: { run: this.#id, result } }
   }
 
   // ---- progress ---------------------------------------------------------------------------------------------------
 
   #setProgress(value: unknown): void {
-    const progress = jsonValue(value, 'progress: the value', progressBytesMax)
-    if (this.status === undefined || this.#isOver || this.isSettled) return
-    this.#progress = { progress }
-    if (this.#progressWriter !== undefined || this.#committing !== undefined) return
-    const stop = new AbortController()
-    this.#progressWriter = { stop, ended: this.#writeProgress(this.status, stop.signal) }
+    const text = jsonOf(value, 'progress: the value', jobLimits.progressBytes)
+    if (this.#isOver || this.#isCommitted) return
+    this.#unsentProgress = text
+    if (!this.#isSendingProgress) void this.#keepSendingProgress()
   }
 
-  /** A write that fails is repeated with the newest value. */
-  async #writeProgress(status: OwnStatus, stop: AbortSignal): Promise<void> {
-    do {
-      const written = this.#progress
-      try {
-        await status.progress(written.progress)
-        this.#storedProgress = written
-      } catch (error) {
-        if (!isQuorateError(error)) throw error
-      }
-      await sleep(this.#store.link.time, progressEveryMs, stop)
-    } while (this.#storedProgress !== this.#progress && !stop.aborted)
-    this.#progressWriter = undefined
+  async #keepSendingProgress(): Promise<void> {
+    this.#isSendingProgress = true
+    while (this.#unsentProgress !== undefined)
+      await Promise.all([this.#sendProgress(), sleep(this.queue.client.link.time, progressEveryMs)])
+    this.#isSendingProgress = false
   }
 
-  #stopProgress(): Promise<void> | undefined {
-    this.#progressWriter?.stop.abort()
-    return this.#progressWriter?.ended
+  /** A progress that cannot be stored is not worth an error. */
+  #sendProgress(): Promise<unknown> | undefined {
+    const value = this.#unsentProgress
+    if (value === undefined) return undefined
+    this.#unsentProgress = undefined
+    return this.queue.client.writer.write({ kind: 'progress', progress: { run: this.#id, value } }).catch(() => undefined)
   }
 
-  // ---- commit -----------------------------------------------------------------------------------------------------
+  // ---- transactions -----------------------------------------------------------------------------------------------
 
-  #commit<Result>(work: (keys: TransactionKeys) => Promise<Result>): Promise<Result> {
-    const committing = this.#commitAfter(this.#committing, work).finally(() => {
+  requireLock(): void {
+    if (this.#isCommitted) throw new QuorateError('cancelled', `nothing was changed, because job ${this.message.id} is finished`)
+    if (this.#isOver || this.#isLost)
+      throw new QuorateError('job-lock-lost', `nothing was changed, because this run of job ${this.message.id} is over`)
+  }
+
+  async transact<Result>(work: (keys: TransactionKeys) => Promise<Result>, operationOf: (result: Result) => JobOperation): Promise<Result> {
+    const { client } = this.queue
+    try {
+      return await client.keys.runTransaction(async (keys) => {
+        this.requireLock()
+        const result = await work(keys)
+        this.requireLock()
+        TransactionJobs.of(keys as unknown as OpenTransaction, client).operations.push(operationOf(result))
+        return result
+      })
+    } catch (error) {
+      if (isQuorateError(error, 'conflict')) this.#conflict = error
+      throw error
+    }
+  }
+
+  #commit(work: (keys: TransactionKeys) => Promise<unknown>): Promise<unknown> {
+    const earlier = this.#committing
+    const commit = async (): Promise<unknown> => {
+      callable(work, 'commit: the function')
+      await Promise.all([earlier, this.#sendProgress()])
+      const result = await this.transact(work, (value) => this.#finish(value))
+      this.#isCommitted = true
+      return result
+    }
+    const committing = commit().finally(() => {
       if (this.#committing === settled) this.#committing = undefined
     })
     const settled = committing.catch(() => undefined)
     this.#committing = settled
     return committing
-  }
-
-  async #commitAfter<Result>(
-    earlier: Promise<unknown> | undefined,
-    work: (keys: TransactionKeys) => Promise<Result>,
-  ): Promise<Result> {
-    callable(work, 'commit: the function')
-    const { id } = this.#state
-    if (this.status === undefined) {
-      const text = `commit: job ${id} has no status; add it with an id, or open its queue with the option results`
-      throw new QuorateError('job-not-found', text)
-    }
-    // A write of the progress would be a conflict.
-    await Promise.all([earlier, this.#stopProgress()])
-    const { keys, statuses, time } = this.#store.queue
-    try {
-      const result = await keys.runTransaction(async (transaction) => {
-        await this.#requireUnfinished(transaction)
-        const value = await lendKeys(transaction as unknown as TransactionKeys, time, work)
-        if (this.#isOver) await this.#requireUnfinished(transaction)
-        await statuses.within(transaction).of(this.#state).finish(this.reportWith(value))
-        return value
-      })
-      this.isSettled = true
-      return result
-    } catch (error) {
-      if (isQuorateError(error, 'conflict')) this.conflict = error
-      throw error
-    }
-  }
-
-  /**
-   * The transaction reads the status, so of all runs of a job only one can finish it. Any of them may: a job that is waiting
-   * again has lost its lock, but its commit has still to happen.
-   */
-  async #requireUnfinished(transaction: Transaction): Promise<void> {
-    const { id, token } = this.#state
-    const refusal = (code: 'cancelled' | 'job-failed', cause: string): QuorateError =>
-      new QuorateError(code, `commit: nothing was changed, because ${cause}`)
-    const stored = await this.#store.queue.statuses.within(transaction).get(id)
-    if (stored?.token !== token || isOver(stored)) {
-      this.isSettled = true
-      throw refusal('cancelled', `job ${id} is ${stored?.token === token ? stored.state : 'cancelled'}`)
-    }
-    if (stored.state === 'dead') throw refusal('job-failed', `job ${id} is a dead letter`)
-    if (this.#isOver) throw refusal('cancelled', `this run of job ${id} is over`)
   }
 }

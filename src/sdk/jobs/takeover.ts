@@ -1,4 +1,4 @@
-/** A topic of a queue may exist already: a producer of jobs can have created it on the way. But workers delete its records. */
+/** A topic of a queue may exist already: a producer of jobs can have created it on the way. But the queue deletes its records. */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   committedOffsets,
@@ -10,7 +10,7 @@ import {
 } from '../../kafka/client/index.ts'
 import { extentsOf } from '../../kafka/jobs/index.ts'
 
-/** Nothing expires: workers delete what is done, which frees whole segments. */
+/** Nothing expires: the queue deletes what it has copied, which frees whole segments. */
 const topicSettings: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'delete'],
   ['retention.ms', '-1'],
@@ -45,10 +45,10 @@ export async function checkTakeover(client: KafkaClient, topic: string, adopts: 
 }
 
 /** A topic that a producer has created would lose jobs to its retention. */
-export async function createOrTakeOver(client: KafkaClient, name: string, partitions: number): Promise<void> {
+export async function createOrTakeOver(client: KafkaClient, name: string): Promise<void> {
   await client.retry(async () => {
     try {
-      await createTopic(client, { name, partitions, replicas: undefined, configuration: topicSettings })
+      await createTopic(client, { name, partitions: 1, replicas: undefined, configuration: topicSettings })
     } catch (error) {
       if (!isQuorateError(error, 'topic-exists')) throw error
       await configureTopic(client, name, topicSettings)

@@ -1,78 +1,66 @@
-import { sleep } from '../../base/io/index.ts'
-import { assert, isQuorateError } from '../../base/util/index.ts'
-import { checkDeletion, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
-import { runsOnItsOwn, stateOf } from '../../kafka/jobs/index.ts'
-import { Activity } from './activity.ts'
+import { backoffMs, randomUnit, sleep } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type JobOperation, type JobResult, type JobRun, jobState, type RetryRules, type RunId, type WorkResponse } from '../../etcd/codec/index.ts'
+import type { Lease } from '../api/index.ts'
 import { QueueFollower } from './clock-follower.ts'
-import type { Job } from './contract.ts'
-import { Control } from './control.ts'
+import type { Job, WorkOptions } from './contract.ts'
 import { textOf } from './errors.ts'
-import { Intake } from './intake.ts'
-import { Failures, Member } from './member.ts'
-import { moveDelayedJobs } from './mover.ts'
-import { addRecurringJobs } from './recurring.ts'
-import { Runner, type Slot, type WorkerSettings } from './runner.ts'
-import { Seat } from './seat.ts'
-import type { JobStore } from './store.ts'
+import { isPassing, patienceMs, retries } from './failures.ts'
+import type { Queue } from './new-jobs.ts'
+import { Run, type RunSettings } from './run.ts'
+import { explained } from './writer.ts'
 
-const trimEveryMs = 30_000
-/** After the handlers, `stop` gives this time to the last writes and acknowledgements. Then the locks are left to expire. */
+/** The locks of a worker that is silent for this long expire. */
+const leaseTtlSeconds = 30
+/** After the handlers, `stop` gives this time to the last writes. Then the locks are left to expire. */
 const leaveMsMax = 5_000
+/** A problem is reported when it has lasted, and again at an interval. */
+const reportMs = { first: 10_000, interval: 60_000 } as const
 
-/** Takes as many jobs as it has free slots, gives them to its runner, and acknowledges them. */
-export class Worker<Data> {
-  readonly #store: JobStore
-  readonly #settings: WorkerSettings<Data>
-  readonly #intake: Intake
-  readonly #delayed: Member
-  readonly #control: Control
-  readonly #seat: Seat
-  readonly #runner: Runner<Data>
-  readonly #activity = new Activity()
-  readonly #stopping = new AbortController()
-  readonly #over = new AbortController()
+export interface WorkerSettings extends Pick<RunSettings, 'handler' | 'retryIf' | 'timeoutMs'>, Pick<WorkOptions<unknown>, 'onError'> {
+  readonly concurrency: number
+  readonly retries: RetryRules
+}
+
+/** A run whose end the server has not yet confirmed. */
+interface Held {
+  readonly id: RunId
+  /** Undefined if the worker returns the job without running it. */
+  readonly run: Run | undefined
+  readonly lease: Lease
+  /** Resolves when the handler has ended, and when that is reported. */
+  readonly handled: Promise<unknown>
+  readonly reported: Promise<void>
+}
+
+/** Runs the jobs that the server hands to it, and reports how they have ended. Its lease holds their locks. */
+export class Worker {
+  readonly #queue: Queue
+  readonly #settings: WorkerSettings
+  readonly #runSettings: RunSettings
+  readonly #held = new Map<number, Held>()
+  readonly #joined = Promise.withResolvers<void>()
   readonly #ended = Promise.withResolvers<void>()
-  /** A job has a slot until its outcome is written, and a task until that is acknowledged. */
-  readonly #tasks = new Set<Promise<unknown>>()
-  #slotsTaken = 0
-  #onWake: () => void = () => undefined
-  #needsTrim = true
+  readonly #over = new AbortController()
+  readonly #follower: QueueFollower | undefined
+  #lease: Lease | undefined
+  /** Handlers that have lost their lock and still run. Each takes a slot from the next lease. */
+  #orphanCount = 0
+  #hasJoined = false
+  #isStopping = false
+  #problemSinceMs: number | undefined
+  #reportedMs = Number.NEGATIVE_INFINITY
 
-  constructor(store: JobStore, client: KafkaClient, settings: WorkerSettings<Data>) {
-    const report = (error: unknown, job?: Job<Data>): void => this.#report(error, job)
-    const { signal: stopping } = this.#stopping
-    const activity = this.#activity
-    this.#store = store
+  constructor(queue: Queue, settings: WorkerSettings) {
+    this.#queue = queue
     this.#settings = settings
-    this.#intake = new Intake(store, client, report, stopping)
-    this.#delayed = new Member(store.link, client, store.queue.topics.delayed, report)
-    this.#control = new Control(store, client, {
-      report,
-      stopping,
-      activity,
-      onChange: () => {
-        this.#intake.serve(this.#control.priorities)
-        this.#wake()
-      },
-    })
-    this.#seat = new Seat(store, this.#control, {
-      concurrency: settings.concurrency,
-      stopping,
-      runningCount: () => this.#slotsTaken,
-      onChange: () => this.#wake(),
-      onLost: (reason) => this.#runner.abandon(reason),
-    })
-    const guarded = this.#guarded.bind(this)
-    this.#runner = new Runner({
-      store,
-      client,
-      settings,
-      control: this.#control,
-      activity,
-      stopping,
-      report,
-      guarded,
-    })
+    this.#follower = queue.client.link.time.testClock && new QueueFollower(queue)
+    this.#runSettings = {
+      ...settings,
+      handler: this.#follower?.following(settings.handler) ?? settings.handler,
+      report: (error, job) => this.#report(error, job),
+      guarded: (what, call) => this.#guarded(what, call),
+    }
   }
 
   /** Resolves when the worker has stopped. */
@@ -80,166 +68,213 @@ export class Worker<Data> {
     return this.#ended.promise
   }
 
-  /** Resolves when it is a member of both groups. */
-  async start(): Promise<void> {
-    const { client, report, consumer } = this.#intake.member
-    const { normal, delayed } = this.#store.queue.topics
-    try {
-      await this.#store.configureGroups(client, [normal, delayed])
-      // A worker that may not delete would repeat delayed jobs.
-      await checkDeletion(client, [normal, delayed])
-      await Promise.all([consumer.join(), this.#delayed.consumer.join()])
-    } catch (error) {
-      this.#end()
-      throw error
-    }
-    const moving = moveDelayedJobs(this.#store, this.#delayed, this.#stopping.signal)
-    this.#control.start()
-    const { signal: stopping } = this.#stopping
-    const failures = new Failures(client, report)
-    void addRecurringJobs(this.#store, {
-      control: this.#control,
-      activity: this.#activity,
-      failures,
-      stopping,
-    })
-    const unfollow = client.time.testClock?.follow(
-      new QueueFollower(this.#store.queue, client, this.#activity),
-    )
-    if (unfollow !== undefined) stopping.addEventListener('abort', unfollow)
-    void this.#trim()
-    const working = this.#work()
-    const left = [
-      working.then(() => this.#intake.leave()),
-      moving.then(() => this.#delayed.leave()),
-      this.#seat.keep(new Failures(client, report), working),
-    ]
-    void Promise.all(left).then(() => this.#end())
+  /** Resolves when the server knows the worker. */
+  start(): Promise<void> {
+    const unfollow = this.#follower && this.#queue.client.link.time.testClock?.follow(this.#follower)
+    if (unfollow !== undefined) void this.ended.then(unfollow)
+    void this.#work()
+    return this.#joined.promise
   }
 
   /** A later call can shorten the timeout. */
   async stop(timeoutMs: number): Promise<void> {
-    const { time } = this.#store.link
-    this.#stopping.abort()
-    this.#wake()
-    await this.#runner.finish(timeoutMs)
+    const { time } = this.#queue.client.link
+    if (!this.#isStopping) {
+      this.#isStopping = true
+      this.#follower?.stop()
+      this.#sendSlots(this.#lease)
+    }
+    const reason = new QuorateError('stopped', 'the worker has stopped, and the job returns to its queue')
+    const timer = time.startTimer(timeoutMs, () => {
+      for (const { run } of this.#held.values()) run?.abandon(reason)
+    })
+    await Promise.all(Array.from(this.#held.values(), ({ handled }) => handled))
+    timer.cancel()
+    void this.#leave().then(() => this.#end())
     await sleep(time, leaveMsMax, this.#over.signal)
     this.#end()
   }
 
-  #end(): void {
-    this.#intake.end()
-    this.#delayed.end()
+  /** The jobs that are still on their way return to the queue, and do not count as interrupted. */
+  async #leave(): Promise<void> {
+    await Promise.all(Array.from(this.#held.values(), ({ reported }) => reported))
+    const lease = this.#lease
+    if (lease === undefined || this.#over.signal.aborted) return
+    await this.#persist({ kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots: 0, leaves: true } })
+    await lease.release().catch(() => undefined)
+  }
+
+  #end(error: unknown = new QuorateError('stopped', 'the worker has stopped')): void {
     this.#over.abort()
+    this.#lease?.release().catch(() => undefined)
+    this.#joined.reject(error)
     this.#ended.resolve()
   }
 
-  // ---- taking jobs ------------------------------------------------------------------------------------------------
+  // ---- leases and streams -----------------------------------------------------------------------------------------
 
   async #work(): Promise<void> {
-    const { signal } = this.#stopping
-    while (!signal.aborted) {
-      const room = this.#control.isPaused ? 0 : this.#seat.slotCount - this.#slotsTaken
-      if (room <= 0 && this.#intake.isFetching) {
-        await this.#finishFetches()
-        continue
-      }
-      if (room <= 0) {
-        await new Promise<void>((resolve) => {
-          this.#onWake = resolve
-        })
-        continue
-      }
-      const records = await this.#intake.poll(room)
-      const suspect = records.find((record) => this.#isSuspect(record))
-      for (const record of records) if (record !== suspect) this.#begin(record, 'shared')
-      if (suspect === undefined) continue
-      this.#reportSuspect(suspect)
-      await this.#finishAll()
-      this.#begin(suspect, 'alone')
-      await this.#finishAll()
-    }
-    await this.#finishAll()
-  }
-
-  #wake(): void {
-    this.#onWake()
-    this.#intake.wake()
-  }
-
-  /** Afterwards the worker holds no job that it has begun, and no more are on their way. */
-  async #finishAll(): Promise<void> {
-    await this.#finishFetches()
-    await Promise.all(this.#tasks)
-  }
-
-  async #finishFetches(): Promise<void> {
-    while (this.#intake.isFetching)
-      for (const record of await this.#intake.poll(0)) this.#begin(record, 'shared')
-  }
-
-  #isSuspect(record: HeldRecord): boolean {
-    return record.deliveryCount === 1 && runsOnItsOwn(stateOf(record), this.#settings)
-  }
-
-  #begin(record: HeldRecord, wanted: Slot): void {
-    assert(wanted !== 'alone' || this.#slotsTaken === 0, 'a job that has killed workers runs alone')
-    const slot = this.#slotsTaken < this.#seat.slotCount ? wanted : 'none'
-    this.#slotsTaken++
-    this.#activity.begin()
-    const task = this.#runner.process(record, slot).then(async ({ type, hasRun }) => {
-      const acknowledged = record.acknowledge(type)
-      this.#slotsTaken--
-      this.#needsTrim = true
-      this.#seat.noteJobEnd()
-      this.#wake()
-      const isLost = !(await acknowledged) || (type === 'release' && record.lost.aborted)
-      if (hasRun && isLost && !this.#over.signal.aborted) this.#reportLostLock(record)
-      this.#tasks.delete(task)
-      this.#activity.end()
-    })
-    this.#tasks.add(task)
-  }
-
-  #reportSuspect(record: HeldRecord): void {
-    if (this.#settings.concurrency === 1) return
-    const { id, interruptions } = stateOf(record)
-    const text = `job ${id} runs alone, and this worker takes no other until it ends: it was interrupted ${interruptions} times`
-    this.#report(new Error(text), undefined)
-  }
-
-  #reportLostLock(record: HeldRecord): void {
-    const text = `job ${stateOf(record).id} can run again, because its worker has lost the lock`
-    this.#report(new Error(text, { cause: record.lost.reason }), undefined)
-  }
-
-  // ---- beside the jobs --------------------------------------------------------------------------------------------
-
-  /** A worker trims at its start, too, for programs that do not live long. */
-  async #trim(): Promise<void> {
-    const { client } = this.#intake.member
-    const { signal } = this.#stopping
-    const failures = new Failures(client, (error) => this.#report(error, undefined))
-    while (!signal.aborted) {
+    const { keys, link } = this.#queue.client
+    const { signal } = this.#over
+    for (let failureCount = 0; !signal.aborted; failureCount++) {
       try {
-        // An acknowledgement may still be on its way.
-        const isNeeded = this.#needsTrim
-        this.#needsTrim = this.#tasks.size > 0
-        for (const topic of isNeeded ? this.#intake.topics : []) await this.#store.trim(client, topic)
-        failures.succeeded()
+        if (this.#lease === undefined && this.#isStopping) return
+        if (this.#lease === undefined) this.#use(await keys.holdLease(leaseTtlSeconds))
+        await this.#listen(this.#lease, () => {
+          failureCount = 0
+        })
       } catch (error) {
-        this.#needsTrim = true
-        await failures.failed(error, signal)
+        if (isQuorateError(error, 'lease-not-found')) this.#lose(this.#lease, error)
+        const lastedMs = this.#noteProblem(error)
+        if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs)) return this.#end(explained(error))
+        await sleep(link.time, backoffMs(retries, failureCount, randomUnit(link.entropy)), signal)
       }
-      await sleep(client.time, trimEveryMs, signal)
     }
   }
 
-  #report(error: unknown, job: Job<Data> | undefined): void {
+  #use(lease: Lease): void {
+    this.#lease = lease
+    lease.signal.addEventListener('abort', () => this.#lose(lease, lease.signal.reason))
+    if (this.#over.signal.aborted) this.#end()
+  }
+
+  /** Resolves when the lease is lost or the worker has ended, and rejects when the stream has. */
+  #listen(lease: Lease | undefined, onResponse: () => void): Promise<void> {
+    if (lease === undefined || lease.signal.aborted) return Promise.resolve()
+    const { client, name } = this.#queue
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const knownRuns = [...this.#held.values()].flatMap((held) => (held.lease === lease ? held.id : []))
+    const request = { queue: name, worker: lease.id, slots: this.#slots, knownRuns, retries: this.#settings.retries }
+    let isFirst = true
+    const stream = client.port.work(request, {
+      onResponse: (response) => {
+        // A change of the slots may have overtaken the request.
+        if (isFirst && request.slots !== this.#slots) this.#sendSlots(lease)
+        isFirst = false
+        onResponse()
+        this.#received(lease, response)
+      },
+      onEnd: reject,
+    })
+    const end = (): void => resolve()
+    lease.signal.addEventListener('abort', end)
+    return promise.finally(() => {
+      lease.signal.removeEventListener('abort', end)
+      stream.close()
+    })
+  }
+
+  get #slots(): number {
+    return this.#isStopping ? 0 : Math.max(0, this.#settings.concurrency - this.#orphanCount)
+  }
+
+  #sendSlots(lease: Lease | undefined, slots?: number): void {
+    if (lease === undefined) return
+    void this.#persist({ kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots: slots ?? this.#slots, leaves: false } })
+  }
+
+  /** The server may still know the lease, after an outage that has kept all renewals away. So its runs may still finish. */
+  #lose(lease: Lease | undefined, cause: unknown): void {
+    if (lease === undefined || lease !== this.#lease || this.#over.signal.aborted) return
+    this.#lease = undefined
+    const lost = [...this.#held.values()].filter((held) => held.lease === lease)
+    if (lost.length === 0 && this.#isStopping) return
+    this.#sendSlots(lease, 0)
+    for (const { run, handled } of lost) {
+      const text = `job ${run?.message.id} can run again, because its worker has lost the lock`
+      run?.lose(new QuorateError('job-lock-lost', text, { cause }))
+      this.#orphanCount++
+      void handled.then(() => {
+        this.#orphanCount--
+        this.#sendSlots(this.#lease)
+      })
+    }
+    const reported = Promise.all(lost.map((held) => held.reported))
+    // A lease that the server has ended stops its stream and its renewals at once.
+    void (isQuorateError(cause, 'lease-not-found') && !lease.signal.aborted ? Promise.resolve() : reported)
+      .then(() => lease.release())
+      .catch(() => undefined)
+  }
+
+  // ---- runs -------------------------------------------------------------------------------------------------------
+
+  #received(lease: Lease, { runs, cancelled, warnings }: WorkResponse): void {
+    this.#hasJoined = true
+    this.#problemSinceMs = undefined
+    this.#joined.resolve()
+    for (const message of runs) this.#hold(lease, message.run as RunId, this.#isStopping ? undefined : message)
+    for (const id of cancelled) {
+      const held = this.#held.get(id.lock)
+      if (held === undefined) this.#hold(lease, id, undefined)
+      else held.run?.cancel()
+    }
+    for (const text of warnings) this.#report(new Error(text), undefined)
+  }
+
+  #hold(lease: Lease, id: RunId, message: JobRun | undefined): void {
+    const run = message && new Run(this.#queue, message, this.#runSettings)
+    const release = { kind: 'release', release: id } as const
+    // A handler begins after `work` has resolved, and when the worker knows of its run.
+    const handled = Promise.resolve().then(async () => (run === undefined ? release : await run.run()))
+    const reported = handled.then(async (outcome) => {
+      await this.#reportOutcome(run, outcome)
+      this.#held.delete(id.lock)
+      this.#follower?.ended()
+    })
+    this.#follower?.began()
+    this.#held.set(id.lock, { id, run, lease, handled, reported })
+  }
+
+  async #reportOutcome(run: Run | undefined, outcome: JobOperation | undefined): Promise<void> {
+    let result = outcome && (await this.#persist(outcome))
+    if (run === undefined) return
+    const isRefused = isQuorateError(result, 'invalid-argument', 'request-too-large')
+    const reported = isRefused ? run.failure(result) : outcome
+    if (isRefused) result = await this.#persist(reported as JobOperation)
+    const { id } = run.message
+    if (result === undefined || result instanceof Error) {
+      const text = `job ${id} can run again, because its worker has lost the lock`
+      if (outcome?.kind !== 'release') this.#report(new QuorateError('job-lock-lost', text, { cause: result }), undefined)
+    } else if (reported?.kind === 'fail' && result.state === jobState.dead)
+      this.#report(new Error(`job ${id} is a dead letter: ${reported.fail.error || 'the handler has thrown'}`), undefined)
+  }
+
+  /** Repeats an operation until it has a result, the server refuses it for good, or the worker has ended. */
+  async #persist(operation: JobOperation): Promise<JobResult | QuorateError> {
+    const { writer, link } = this.#queue.client
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await writer.write(operation)
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        const isFinal = isQuorateError(error, 'job-lock-lost', 'invalid-argument', 'request-too-large')
+        if (isFinal || this.#over.signal.aborted) return error
+        this.#noteProblem(error)
+        await sleep(link.time, backoffMs(retries, attempt, randomUnit(link.entropy)), this.#over.signal)
+      }
+    }
+  }
+
+  // ---- problems ---------------------------------------------------------------------------------------------------
+
+  /** Reports a problem that lasts, and returns for how long it has. */
+  #noteProblem(error: unknown): number {
+    const nowMs = this.#queue.client.link.time.monotonicMs()
+    this.#problemSinceMs ??= nowMs
+    const lastedMs = nowMs - this.#problemSinceMs
+    const isLasting = lastedMs >= reportMs.first || isQuorateError(error, 'permission-denied')
+    if (isLasting && this.#hasJoined && !this.#isStopping && nowMs - this.#reportedMs >= reportMs.interval) {
+      this.#reportedMs = nowMs
+      this.#report(error, undefined)
+    }
+    return lastedMs
+  }
+
+  #report(error: unknown, job: Job<unknown> | undefined): void {
     const { onError } = this.#settings
-    if (job === undefined && isQuorateError(error, 'stopped') && this.#stopping.signal.aborted) return
+    if (job === undefined && this.#over.signal.aborted) return
     if (onError !== undefined) this.#guarded('onError', () => onError(error, job))
-    else if (job === undefined) this.#store.link.warn(`jobs ${this.#store.queue.name}: ${textOf(error)}`)
+    else if (job === undefined) this.#queue.client.link.warn(`jobs ${this.#queue.name}: ${textOf(error)}`)
   }
 
   /** An error in a function of the user must not end the worker. */
@@ -247,7 +282,7 @@ export class Worker<Data> {
     try {
       return call()
     } catch (error) {
-      this.#store.link.warn(`jobs ${this.#store.queue.name}: ${what} has thrown: ${textOf(error)}`)
+      this.#queue.client.link.warn(`jobs ${this.#queue.name}: ${what} has thrown: ${textOf(error)}`)
       return undefined
     }
   }

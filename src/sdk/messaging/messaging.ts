@@ -1,8 +1,9 @@
+import { QuorateError } from '../../base/util/index.ts'
 import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
 import { callOverHttp, type RegistryCall, type RemoteRegistry } from '../../schemas/client/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
-import { type JobKeys, type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
+import { JobClient, type JobKeys, type JobPort, type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
 import {
   type BrokerRoute,
   KafkaLink,
@@ -30,7 +31,11 @@ export interface Messaging {
     work: (transaction: TopicTransaction) => unknown,
     options?: TopicTransactionOptions,
   ): Promise<boolean>
-  /** A queue of background jobs. It needs Quorate's share groups. */
+  /** A queue of background jobs. It needs a Quorate cluster. With a `format`, handlers get the data as that decodes it. */
+  jobs<Data = unknown, Result = unknown, Progress = unknown>(
+    name: string,
+    options: JobsOptions<Data> & { readonly format: Exclude<JobsOptions<Data>['format'], 'json' | undefined> },
+  ): Jobs<Data, Result, Progress, Data>
   jobs<Data = unknown>(name: string, options?: JobsOptions<Data>): Jobs<Data>
   jobs<Data, Result, Progress = unknown>(
     name: string,
@@ -45,6 +50,7 @@ export interface MessagingOwner {
   readonly calls: PendingCalls
   /** Undefined for a client of brokers. */
   readonly keys?: JobKeys | undefined
+  readonly jobPort?: JobPort | undefined
   /** Its timers do not keep the program alive. */
   readonly time: Time
 }
@@ -62,10 +68,19 @@ export function openMessaging(owner: MessagingOwner): {
     warn: (text) => process.emitWarning(text, 'QuorateWarning'),
   })
   const transactions = new TopicTransactions(link)
+  let jobClient: JobClient | undefined
+  const jobs = (name: string, options?: unknown): OpenJobs => {
+    const { jobPort, keys } = owner
+    if (jobPort === undefined || keys === undefined)
+      throw new QuorateError('unimplemented', 'a client of brokers has no jobs; connect to the members of a Quorate cluster')
+    jobClient ??= new JobClient(link, jobPort, keys)
+    return new OpenJobs(jobClient, name, options)
+  }
   const messaging: Messaging = {
     topicTransaction: (work, options) => transactions.run(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
-    jobs: <Data>(name: string, options?: JobsOptions<Data>) => new OpenJobs(link, name, options, owner.keys),
+    // The types of data and results are what the caller says.
+    jobs: jobs as Messaging['jobs'],
   }
   return { messaging, link }
 }

@@ -4,6 +4,7 @@ import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import {
   type CallOptions,
   type CompareInput,
+  type Committer,
   checkOptions,
   type DeleteInput,
   type Key,
@@ -96,7 +97,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
   /** For each key, the last work that topics and queues have deferred. */
   readonly #deferred = new Map<string, Promise<unknown>>()
   readonly #endListeners: ((error: unknown) => void)[] = []
-  #hasAssumed = false
+  #committer: Committer | undefined
 
   constructor(environment: CoordinationEnvironment, signal: AbortSignal) {
     this.#environment = environment
@@ -126,26 +127,6 @@ class Attempt implements TransactionKeys, OpenTransaction {
     refuseOptions('runTransaction: getText', options)
     const pair = await this.get(key)
     return pair === undefined ? undefined : textOf(pair)
-  }
-
-  /** For the job queues: reads keys that this transaction has not changed, in one request. */
-  async getTexts(keys: readonly string[]): Promise<readonly (string | undefined)[]> {
-    const ranges = keys.map((key) => ({ kind: 'range', key: bytesOf(key) }) as const)
-    const found = await this.#readAll(ranges)
-    return ranges.map(({ key }, at) => {
-      const pair = found[at]?.[0]
-      this.#keysRead.set(latin1FromBytes(key), hasModRevision(key, pair?.modRevision ?? 0))
-      return pair && textOf(pair)
-    })
-  }
-
-  /** For the job queues: takes the place of a read. The commit checks it. */
-  assumeText(name: string, text: string | undefined): void {
-    const key = bytesOf(name)
-    const holds =
-      text === undefined ? hasModRevision(key, 0) : ({ key, target: 'value', value: text } as const)
-    this.#keysRead.set(latin1FromBytes(key), holds)
-    this.#hasAssumed = true
   }
 
   async getJson<T>(key: Key, options?: unknown): Promise<T | undefined> {
@@ -247,6 +228,11 @@ class Attempt implements TransactionKeys, OpenTransaction {
     return result
   }
 
+  committer<Own extends Committer>(create: () => Own): Own {
+    this.#committer ??= create()
+    return this.#committer as Own
+  }
+
   onEnd(listener: (error: unknown) => void): void {
     this.#endListeners.push(listener)
   }
@@ -264,7 +250,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
     await Promise.all(this.#deferred.values())
     const records = await Promise.all(this.#records)
     call.signal.throwIfAborted()
-    if (this.#changes.size === 0 && records.length === 0 && !this.#hasAssumed) return true
+    if (this.#changes.size === 0 && records.length === 0 && this.#committer === undefined) return true
     const changes = [...this.#changes.values()]
     const ttls = changes.flatMap(({ ttlSeconds }) => ttlSeconds ?? [])
     const write = async (ids: readonly LeaseId[]): Promise<boolean> => {
@@ -276,26 +262,23 @@ class Attempt implements TransactionKeys, OpenTransaction {
         ),
         ...(records.length > 0 && { records }),
       }
+      if (this.#committer !== undefined) return await this.#committer.commit(transaction, call.signal)
       return (await this.#environment.store.transaction(transaction, call)).succeeded
     }
     return ttls.length === 0 ? write([]) : leases.use(ttls, call, write)
   }
 
   async #read(range: RangeInput): Promise<readonly KeyValue[]> {
-    return (await this.#readAll([range]))[0] ?? []
-  }
-
-  async #readAll(ranges: readonly RangeInput[]): Promise<readonly (readonly KeyValue[])[]> {
     // Reads can run at the same time, but the first one selects the revision. It begins at once, so that there is only one.
     if (this.#firstRead !== undefined) await this.#firstRead
     const reading = this.#environment.store.transaction(
-      { success: ranges.map((range) => ({ ...range, revision: this.#revision })) },
+      { success: [{ ...range, revision: this.#revision }] },
       { signal: this.#signal },
     )
     this.#firstRead ??= reading
     const { results, revision } = await reading
     if (this.#revision === 0) this.#revision = revision
-    return results.map((result) => (result.kind === 'range' ? result.pairs : []))
+    return results[0]?.kind === 'range' ? results[0].pairs : []
   }
 }
 

@@ -206,6 +206,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     quotaBytes: values['quota-backend-bytes'].startsWith('-')
       ? 0
       : size(values, 'quota-backend-bytes', 0, 1e15),
+    jobsQuotaBytes: size(values, 'jobs-quota-bytes', 1, 1e15),
     requestBytesMax,
     // etcd's default is the largest number with 32 bits, and zero stands for it.
     streamCountMax: Math.min(number(values, 'max-concurrent-streams', 0, 2 ** 32 - 1) || 4_096, 4_096),

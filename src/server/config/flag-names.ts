@@ -104,6 +104,7 @@ export type FlagName =
   | 'memory-budget'
   | 'disk-budget'
   | 'quota-backend-bytes'
+  | 'jobs-quota-bytes'
   | 'max-request-bytes'
   | 'max-txn-ops'
   | 'max-concurrent-streams'

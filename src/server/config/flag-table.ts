@@ -643,7 +643,14 @@ export const flagSpecs: readonly FlagSpec[] = [
     '0',
     'Speed and limits',
     'BYTES',
-    'Maximum size of the store. A full store accepts only deletions and compactions. 0 or less: no limit.',
+    'Maximum size of the keys. A full store accepts only deletions and compactions. 0 or less: no limit.',
+  ),
+  flag(
+    'jobs-quota-bytes',
+    '2GiB',
+    'Speed and limits',
+    'SIZE',
+    'Maximum size of all job queues. When it is reached, jobs still run, but no more can be added.',
   ),
   flag(
     'max-request-bytes',

@@ -4,6 +4,7 @@ import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { createClientHandler, refuseRebound } from '../../etcd/gateway/index.ts'
+import type { JobService } from '../../etcd/job-service/index.ts'
 import type { Applied, ConsistentCore, WriteCommand } from '../../etcd/mvcc/index.ts'
 import { costOf, type TransactRecords } from '../../etcd/server/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
@@ -70,6 +71,7 @@ export interface Server {
   reserveSpace(write: WriteCommand): void
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
+  readonly jobs: JobService
   /** Runs a request as a Redis client that needs no permission. It also works without an address for such clients. */
   runRedis(args: readonly string[], signal: AbortSignal): Promise<LocalReply>
   /** For a Kafka client in this process. It also works without an address for such clients. */
@@ -233,6 +235,7 @@ async function open(
     status: () => monitor.status(),
     reserveSpace: (write) => wired.quota.reserve(costOf(write)),
     transact,
+    jobs: wired.jobs,
     runRedis: (args, signal) => redis.local.run(args, signal),
     openKafkaRoute: kafka.openLocalRoute,
     prepareStop: (step) => wired.prepareStop(step),

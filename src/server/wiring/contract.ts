@@ -63,6 +63,8 @@ export interface NodeConfig
   readonly scrub?: { readonly bytesPerSecond: number; readonly intervalMs: number }
   /** 0: no quota. */
   readonly quotaBytes: number
+  /** Default: 2 GiB. */
+  readonly jobsQuotaBytes?: number
   readonly requestBytesMax: number
   readonly transactionOperationsMax: number
   readonly progressNotifyMs: number

@@ -66,6 +66,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     quota,
     proposalFailed: () => void wired.failedProposals++,
     transact,
+    jobs: wired.jobs,
     ...backupCallsOf(wired, downloads.openSnapshot),
     restoreTopic: topicRestoreOf(wired.broker),
     readLog: readerOf(0),
@@ -76,8 +77,8 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     maintenance: {
       ...downloads,
       sizes: () => {
-        const { total, used } = backend.sizeBytes()
-        return { total, inUse: used, quota: quota.bytes }
+        const { total, used, jobs } = backend.sizeBytes()
+        return { total, inUse: used - jobs, quota: quota.bytes }
       },
       alarms: () => health.alarms.list(),
       settleAlarms: () => health.settleAlarms(),

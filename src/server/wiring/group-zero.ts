@@ -1,3 +1,4 @@
+import { randomU64 } from '../../base/io/index.ts'
 import { assert } from '../../base/util/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
 import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
@@ -18,6 +19,7 @@ export async function openGroupZero(
   platform: GroupZeroPlatform,
 ): Promise<GroupZero> {
   const { overrides } = platform
+  const hashSeed = Number(BigInt.asIntN(32, randomU64(platform.entropy)))
   let state: Omit<GroupZero, 'node'> | undefined
   const node = await openNode<Applied>({
     ...config,
@@ -35,7 +37,8 @@ export async function openGroupZero(
     },
     migrateStore: addStoreChecksums,
     createMachine: (backend) => {
-      const core = overrides?.createCore?.(backend) ?? createConsistentCore({ store: createStore(backend) })
+      const core =
+        overrides?.createCore?.(backend) ?? createConsistentCore({ store: createStore(backend), hashSeed })
       state = { core, backend }
       return core
     },

@@ -38,6 +38,8 @@ import { askDirectly, withUnreplicatedWrites } from './direct-report.ts'
 import { watchFounder } from './founder.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
+import { openJobs } from './jobs.ts'
+import type { JobService } from '../../etcd/job-service/index.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { awaitKnownUsers } from './known-users.ts'
 import { MemberHealth } from './member-health.ts'
@@ -93,6 +95,7 @@ export class WiredNode implements GroupZero {
   readonly access: NodeAccess
   readonly broker: TopicBroker
   readonly quota: StoreQuota
+  readonly jobs: JobService
   readonly sickness: Sickness
   readonly health: MemberHealth
   readonly processes: ProcessHealth
@@ -200,6 +203,8 @@ export class WiredNode implements GroupZero {
       }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes, platform.time)
+    const users = this.access.control
+    this.jobs = parts.add(openJobs(config, platform, { ...groupZero, broker: this.broker, quota: this.quota, users }))
     const processes = new ProcessHealth({
       ...this.cluster,
       self: group.nodeId,

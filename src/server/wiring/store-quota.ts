@@ -5,7 +5,7 @@ import type { GroupZero } from './group-zero.ts'
 export interface MeasuredStore {
   readonly revision: number
   readonly compactRevision: number
-  /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count. */
+  /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count, and jobs have their own quota. */
   usedBytes(): number
   /** Whether this node has proposed commands that are not applied yet. */
   hasWritesUnderWay(): boolean
@@ -26,7 +26,10 @@ export function quotaOf({ node, core, backend }: GroupZero, bytes: number, time:
     get compactRevision() {
       return core.compactRevision
     },
-    usedBytes: () => backend.sizeBytes().used + core.pending.bytes,
+    usedBytes() {
+      const { used, jobs } = backend.sizeBytes()
+      return used - jobs + core.pending.bytes
+    },
     hasWritesUnderWay: () => node.group.status().queues.waiting?.size !== 0,
     monotonicMs: () => time.monotonicMs(),
   })

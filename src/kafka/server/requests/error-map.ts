@@ -96,6 +96,7 @@ const mappings = {
   'records-pending': unexpected,
   'job-not-found': unexpected,
   'job-failed': unexpected,
+  'job-lock-lost': unexpected,
   'key-empty': unexpected,
   'key-not-found': unexpected,
   'value-provided': unexpected,

@@ -109,6 +109,8 @@ export interface StoredStateMachine<Result> extends StateMachine<Result> {
    * Error: `data-damaged` if the store cannot be read.
    */
   load(wasClosedCleanly: boolean): Generator<{ readonly read: number; readonly all: number }, boolean, void>
+  /** Rebuilds in slices what `saveKeys` leaves out. Must run too if the store is not empty. Error: `data-damaged`. */
+  loadIndexes?(): Steps<void>
   /**
    * Verifies the store in slices while entries are applied, and yields the bytes of each. Returns false if its rows differ from
    * those that were written, and true if a snapshot replaces them meanwhile. One at a time.

@@ -15,7 +15,7 @@ async function run(
   const store = {
     sizeBytes() {
       const [total, used] = mebibytesAt(second)
-      return { total: total * mebibyte, used: used * mebibyte }
+      return { total: total * mebibyte, used: used * mebibyte, jobs: 0 }
     },
     defragment() {
       starts.push(second)

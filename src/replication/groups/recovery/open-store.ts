@@ -206,6 +206,7 @@ async function load<Result>(
     }
     if (!slice.value) throw new QuorateError('data-damaged', 'the store lacks rows that were written to it')
   }
+  for (const _ of machine.loadIndexes?.() ?? []) await time.yieldTurn()
   const ms = Math.round(time.monotonicMs() - startMs)
   logger.log('info', wasClosedCleanly ? 'store-loaded' : 'store-verified', { isSaved, ms })
 }

@@ -1,15 +1,17 @@
 /** The times of a schedule. No I/O: the present time is an argument. */
 import { messageOf, QuorateError } from '../../base/util/index.ts'
-import type { Timing } from '../../kafka/jobs/index.ts'
 import { loadCroner } from './lazy.cjs'
 import { LocalClock } from './local-clock.ts'
+
+/** `cron` is empty for a schedule with `everyMs`. */
+export type Timing = { readonly cron: string; readonly timeZone: string; readonly everyMs: number }
 
 /** Returns the first occurrence after a time, or undefined if there is none. */
 export type Calendar = (afterMs: number) => number | undefined
 
 /** Error `invalid-argument`, for the expression or the time zone. */
 export function calendarOf(timing: Timing): Calendar {
-  if ('everyMs' in timing) return (afterMs) => (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
+  if (timing.cron === '') return (afterMs) => (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
   const { cron, timeZone } = timing
   const clock = checked(`timeZone ${JSON.stringify(timeZone)}`, () => new LocalClock(timeZone))
   return checked(`cron ${JSON.stringify(cron)}`, (): Calendar => {

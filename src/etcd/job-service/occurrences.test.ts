@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import type { Timing } from '../../kafka/jobs/index.ts'
-import { calendarOf, dueOccurrences } from './occurrences.ts'
+import { calendarOf, dueOccurrences, type Timing } from './occurrences.ts'
 
 const msOf = (text: string): number => Date.parse(`2026-${text}Z`)
-const inBerlin = (cron: string): Timing => ({ cron, timeZone: 'Europe/Berlin' })
+const inBerlin = (cron: string): Timing => ({ cron, timeZone: 'Europe/Berlin', everyMs: 0 })
 
 /** The next occurrences, in UTC. */
 function after(timing: Timing, start: string, count: number): string[] {
@@ -35,9 +34,9 @@ test('each time of the day comes once through both changes, in lists, in steps, 
   assert.equal(hours(inBerlin('30 2,14 * * *'), '10-25T00:00', 3), '25T00:30 25T13:30 26T01:30')
   assert.equal(hours(inBerlin('0 */2 * * *'), '03-28T22:00', 3), '28T23:00 29T01:00 29T02:00')
   assert.equal(hours(inBerlin('0 */2 * * *'), '10-24T23:00', 3), '25T00:00 25T03:00 25T05:00')
-  const inNuuk = { cron: '30 23 * * *', timeZone: 'America/Nuuk' }
+  const inNuuk = { cron: '30 23 * * *', timeZone: 'America/Nuuk', everyMs: 0 }
   assert.equal(hours(inNuuk, '03-28T00:00', 3), '28T01:30 29T01:00 30T00:30')
-  const onLordHowe = { cron: '45 1 * * *', timeZone: 'Australia/Lord_Howe' }
+  const onLordHowe = { cron: '45 1 * * *', timeZone: 'Australia/Lord_Howe', everyMs: 0 }
   assert.equal(hours(onLordHowe, '04-04T00:00', 2), '04T14:45 05T15:15')
 })
 
@@ -56,8 +55,8 @@ test('an expression for every hour keeps its distance through both changes', () 
 
 test('names work in any letter case, and an interval counts from 1970', () => {
   for (const cron of ['0 9 * jan-DEC Mon', '0  9 * * 1', '0 0 9 * * 1'])
-    assert.deepEqual(after({ cron, timeZone: 'europe/berlin' }, '01-01T00:00', 1), ['01-05T08:00'], cron)
-  assert.deepEqual(after({ everyMs: 900_000 }, '01-01T00:15', 2), ['01-01T00:30', '01-01T00:45'])
+    assert.deepEqual(after({ cron, timeZone: 'europe/berlin', everyMs: 0 }, '01-01T00:00', 1), ['01-05T08:00'], cron)
+  assert.deepEqual(after({ cron: '', timeZone: '', everyMs: 900_000 }, '01-01T00:15', 2), ['01-01T00:30', '01-01T00:45'])
 })
 
 test('a bad expression or time zone is refused with its name', () => {
@@ -67,14 +66,14 @@ test('a bad expression or time zone is refused with its name', () => {
       message: /^schedule: cron ".*" is not valid: ./,
     })
   assert.throws(
-    () => calendarOf({ cron: '@daily', timeZone: 'Europe/Berln' }),
+    () => calendarOf({ cron: '@daily', timeZone: 'Europe/Berln', everyMs: 0 }),
     /timeZone "Europe\/Berln" is not valid/,
   )
 })
 
 test('missed occurrences come in batches, or only the last one does', () => {
   const due = (missed: 'last' | 'all', nowMs: number): number[] =>
-    dueOccurrences(calendarOf({ everyMs: 100 }), { firstMs: 200, nowMs, missed, countMax: 3 })
+    dueOccurrences(calendarOf({ cron: '', timeZone: '', everyMs: 100 }), { firstMs: 200, nowMs, missed, countMax: 3 })
   assert.deepEqual(
     [due('all', 200), due('all', 399.5), due('all', 9_000)],
     [[200], [200, 300], [200, 300, 400]],
@@ -96,7 +95,7 @@ test('the last of a year of missed seconds is found in few steps', () => {
 
 test('a step may begin at a number, as in Quartz', () => {
   const minutesOf = (cron: string): number[] => {
-    const next = calendarOf({ cron, timeZone: 'UTC' })
+    const next = calendarOf({ cron, timeZone: 'UTC', everyMs: 0 })
     const times = dueOccurrences(next, {
       firstMs: next(-1) ?? 0,
       nowMs: 3_600_000,

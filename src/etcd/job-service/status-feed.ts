@@ -1,0 +1,183 @@
+import type { Time } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type JobChange, type JobName, type JobStatus, type JobWatch, jobState, type WatchJobsRequest, type WatchJobsResponse } from '../codec/index.ts'
+import { jobLimits, type JobReads } from '../jobs/index.ts'
+import type { Feed, Sink } from './contract.ts'
+import type { JobLog } from './job-log.ts'
+
+/** The jobs that all streams of a node watch together, and that one of them may. */
+const watchedMax = { ofNode: 1_000_000, ofStream: 250_000 } as const
+const response = { bytesMax: 1024 * 1024, countMax: 1_000 } as const
+/** A stream ends if its client has left so many bytes of last statuses unread. It then asks again. */
+const unreadBytesMax = 64 * 1024 * 1024
+
+const keyOf = ({ queue, id }: JobName): string => `${queue} ${id}`
+const isLast = (status: JobStatus | undefined): boolean => status === undefined || status.state >= jobState.finished
+const sizeOf = ({ status }: JobChange): number =>
+  256 + (status === undefined ? 0 : (status.result?.length ?? 0) + status.progress.length + status.error.length)
+
+export interface StatusFeedOptions {
+  readonly log: JobLog
+  readonly time: Time
+  readonly sink: Sink<WatchJobsResponse>
+  /** Resolves when this replica may show the statuses of these queues. */
+  prepare(queues: ReadonlySet<string>): Promise<void>
+  /** Returns a function that throws unless the client may see the statuses of a queue. */
+  permissions(): (queue: string) => void
+  ended(): void
+}
+
+interface Watch extends JobWatch {
+  readonly feed: StatusFeed
+  /** The last status, if the client has yet to get it. Any other is read when it is sent. */
+  last: JobChange | undefined
+}
+
+/** The watches of each job. */
+export class WatchedJobs {
+  readonly watches: Map<string, Set<Watch>> = new Map()
+  count = 0
+
+  /** Runs at the end of a command, so that a later job with the same id cannot hide the end of this one. */
+  changed(names: readonly JobName[], jobs: JobReads, nowMs: number): void {
+    if (this.count === 0) return
+    for (const name of names) {
+      const watches = this.watches.get(keyOf(name))
+      if (watches === undefined) continue
+      const status = jobs.status(name, nowMs)
+      for (const watch of [...watches]) watch.feed.changed(watch, status)
+    }
+  }
+}
+
+/**
+ * One stream for all jobs that a client waits for. It sends the status of a job when the client names it, and after changes. A slow
+ * client gets only the newest one. The last is that of a job which is over or missing.
+ */
+export class StatusFeed implements Feed {
+  readonly #options: StatusFeedOptions
+  readonly #all: WatchedJobs
+  readonly #watched = new Map<number, Watch>()
+  readonly #unsent = new Set<Watch>()
+  #unsentBytes = 0
+  /** Requests take effect in their order. */
+  #lastRequest: Promise<void> = Promise.resolve()
+  #isScheduled = false
+  #isBlocked = false
+  #isClosed = false
+
+  constructor(options: StatusFeedOptions, all: WatchedJobs) {
+    this.#options = options
+    this.#all = all
+  }
+
+  /** Resolves when the request has taken effect, or has ended the stream. */
+  change({ add, remove }: WatchJobsRequest): Promise<void> {
+    const prepared = this.#options.prepare(new Set(add.map(({ queue }) => queue)))
+    this.#lastRequest = Promise.all([prepared, this.#lastRequest])
+      .then(() => {
+        for (const { watchId } of remove) this.#drop(this.#watched.get(watchId))
+        for (const watch of this.#isClosed ? [] : add) this.#watch(watch)
+      })
+      .catch((error: unknown) => this.fail(error))
+    return this.#lastRequest
+  }
+
+  changed(watch: Watch, status: JobStatus | undefined, error?: JobChange['error']): void {
+    if (isLast(status)) {
+      this.#unlist(watch)
+      watch.last = { watchId: watch.watchId, status, error }
+      this.#unsentBytes += sizeOf(watch.last)
+    }
+    this.#unsent.add(watch)
+    this.#schedule()
+    if (this.#unsentBytes > unreadBytesMax)
+      this.fail(new QuorateError('leader-changed', 'the client has not read the statuses of its jobs'))
+  }
+
+  resume(): void {
+    this.#isBlocked = false
+    this.#schedule()
+  }
+
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    for (const watch of this.#watched.values()) this.#drop(watch)
+    this.#options.ended()
+  }
+
+  fail(error: unknown): void {
+    if (this.#isClosed) return
+    this.close()
+    this.#options.sink.fail(error)
+  }
+
+  #watch({ watchId, queue, id }: JobWatch): void {
+    if (queue.length + id.length > 4 * jobLimits.textLength) throw new QuorateError('invalid-argument', 'no job has so long a name')
+    this.#drop(this.#watched.get(watchId))
+    const watch: Watch = { watchId, queue, id, feed: this, last: undefined }
+    this.#watched.set(watchId, watch)
+    if (this.#all.count >= watchedMax.ofNode || this.#watched.size > watchedMax.ofStream) {
+      const message = `a client can wait for ${watchedMax.ofStream} jobs, and all clients of a node for ${watchedMax.ofNode}`
+      return this.changed(watch, undefined, { code: 'overloaded', message })
+    }
+    const watches = this.#all.watches.get(keyOf(watch)) ?? new Set()
+    this.#all.watches.set(keyOf(watch), watches.add(watch))
+    this.#all.count++
+    this.#unsent.add(watch)
+    this.#schedule()
+  }
+
+  /** Later changes of its job no longer reach the watch. */
+  #unlist(watch: Watch): void {
+    const watches = this.#all.watches.get(keyOf(watch))
+    if (watches?.delete(watch) !== true) return
+    if (watches.size === 0) this.#all.watches.delete(keyOf(watch))
+    this.#all.count--
+  }
+
+  #drop(watch: Watch | undefined): void {
+    if (watch === undefined) return
+    this.#unlist(watch)
+    this.#watched.delete(watch.watchId)
+    this.#unsent.delete(watch)
+    if (watch.last !== undefined) this.#unsentBytes -= sizeOf(watch.last)
+  }
+
+  #schedule(wait: Promise<void> = Promise.resolve()): void {
+    if (this.#isScheduled || this.#isBlocked || this.#unsent.size === 0) return
+    this.#isScheduled = true
+    wait.then(() => this.#options.log.read((jobs) => this.#send(jobs))).catch((error: unknown) => this.fail(error))
+  }
+
+  #send(jobs: JobReads): void {
+    this.#isScheduled = false
+    if (this.#isClosed) return
+    const { sink, time, permissions } = this.#options
+    const check = permissions()
+    const changes: JobChange[] = []
+    let bytes = 0
+    for (const watch of this.#unsent) {
+      if (changes.length === response.countMax || bytes > response.bytesMax) break
+      const { watchId, queue, last } = watch
+      const change = shown(last ?? { watchId, status: jobs.status(watch, time.wallMs()), error: undefined }, () => check(queue))
+      this.#unsent.delete(watch)
+      if (isLast(change.status)) this.#drop(watch)
+      changes.push(change)
+      bytes += sizeOf(change)
+    }
+    if (changes.length > 0) this.#isBlocked = !sink.send({ changes })
+    if (this.#unsent.size > 0) this.#schedule(time.yieldTurn())
+  }
+}
+
+function shown(change: JobChange, check: () => void): JobChange {
+  try {
+    check()
+    return change
+  } catch (error) {
+    if (!isQuorateError(error, 'permission-denied')) throw error
+    return { watchId: change.watchId, status: undefined, error: { code: error.code, message: error.message } }
+  }
+}

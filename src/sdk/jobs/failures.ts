@@ -1,0 +1,14 @@
+import type { BackoffPolicy } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+
+export const retries: BackoffPolicy = { firstMs: 25, maxMs: 1_000, jitter: { min: 0.5, max: 1 } }
+/** A call goes on for this long while the cluster does not respond. Elections and restarts take less. */
+export const patienceMs = 60_000
+
+/** Whether the same request may succeed when the cluster has recovered. */
+export function isPassing(error: unknown): boolean {
+  return isQuorateError(
+    error, 'timeout', 'outcome-unknown', 'leader-wait-timeout', 'revision-wait-timeout', 'no-leader', 'not-leader',
+    'leader-changed', 'overloaded', 'connection-lost',
+  )
+}
