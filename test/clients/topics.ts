@@ -41,7 +41,7 @@ test('topics at Kafka', { skip: !selected.includes('kafka') }, async (t) => {
     await kafka.ready()
   }
   await using client = connect({ brokers })
-  await assert.rejects(client.jobs('mails').add(1), /jobs need a Quorate server/)
+  assert.throws(() => client.jobs('mails'), /a client of brokers has no jobs/)
   await check(t, { brokers, connect: () => connect({ brokers }), kill })
 })
 

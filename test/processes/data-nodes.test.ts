@@ -1,13 +1,14 @@
 // Data nodes as real processes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { connect } from '../../src/index.ts'
 import { bytes, messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { ProcessNode, type Program, runToEnd, startProgram, temporaryDirectory } from './harness.ts'
 
-test('a local cluster gets a data node later, which serves etcd and Redis clients and runs from then on', async (t) => {
+test('a local cluster gets a data node later, which serves keys, jobs and Redis clients and runs from then on', async (t) => {
   if (isLeftOut(t)) return
   const directory = temporaryDirectory(t)
   const [clients = [], peers = [], kafka = [], redis = []] = await Promise.all(
@@ -51,6 +52,11 @@ test('a local cluster gets a data node later, which serves etcd and Redis client
       await (await fetch(`http://${dataNode.endpoint}/v3/kv/range`, range)).text(),
       /"value":"dg=="/,
     )
+    await using client = connect(dataNode.endpoint)
+    const jobs = client.jobs<string, string>('mails', { results: true })
+    await jobs.work((job) => job.commitStep('read', async (keys) => `${job.data} ${await keys.getText('k')}`))
+    assert.equal(await jobs.result((await jobs.add('hello', { delayMs: 10 })).id), 'hello v')
+    assert.deepEqual(await jobs.counts(), { pending: 0, delayed: 0, dead: 0 })
   })
   await during(argsFor(4), async ({ stdout }) => {
     assert.match(stdout, /d1 serves on/)

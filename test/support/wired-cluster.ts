@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { LogFields, NodeBudget, Time } from '../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
+import { handleLeaseRpc } from '../../src/etcd/server/lease-rpc.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { configFromFlags, parseFlags, type ServerConfig } from '../../src/server/main/index.ts'
@@ -137,6 +138,9 @@ export class WiredCluster {
       new Parts(),
     )
     node.wired = wired
+    // These nodes have no etcd services, whose followers ask the leader about leases.
+    const leases = { group: wired.node.group, core: wired.core, time: world.time }
+    wired.node.group.setRpcHandler((request) => handleLeaseRpc(leases, request, { timeoutMs: replyMsMax }))
     await wired.ready()
     await wired.serve()
   }

@@ -1,8 +1,20 @@
 import { QuorateError } from '../../base/util/index.ts'
 import {
-  decodeDescribeQueuesResponse, decodeGetJobResponse, decodeInspectJobResponse, decodeJobChildrenResponse, decodeListJobsResponse,
-  decodeWatchJobsResponse, decodeWorkResponse, decodeWriteJobsResponse, encodeDescribeQueuesRequest, encodeGetJobRequest,
-  encodeInspectJobRequest, encodeJobChildrenRequest, encodeListJobsRequest, encodeWatchJobsRequest, encodeWorkRequest,
+  decodeDescribeQueuesResponse,
+  decodeGetJobResponse,
+  decodeInspectJobResponse,
+  decodeJobChildrenResponse,
+  decodeListJobsResponse,
+  decodeWatchJobsResponse,
+  decodeWorkResponse,
+  decodeWriteJobsResponse,
+  encodeDescribeQueuesRequest,
+  encodeGetJobRequest,
+  encodeInspectJobRequest,
+  encodeJobChildrenRequest,
+  encodeListJobsRequest,
+  encodeWatchJobsRequest,
+  encodeWorkRequest,
   encodeWriteJobsRequest,
 } from '../../etcd/codec/index.ts'
 import { transactionOperation, type WaitOptions } from '../embedded/index.ts'
@@ -17,16 +29,22 @@ const timeoutMs = 7_000
 const write = method('quorate.Jobs/Write', encodeWriteJobsRequest, decodeWriteJobsResponse)
 const work = method('quorate.Jobs/Work', encodeWorkRequest, decodeWorkResponse)
 const watch = method('quorate.Jobs/Watch', encodeWatchJobsRequest, decodeWatchJobsResponse)
-const reads: { readonly [Name in keyof JobReadCalls]: Method<JobReadCalls[Name][0], JobReadCalls[Name][1]> } = {
-  get: method('quorate.Jobs/Get', encodeGetJobRequest, decodeGetJobResponse),
-  list: method('quorate.Jobs/List', encodeListJobsRequest, decodeListJobsResponse),
-  inspect: method('quorate.Jobs/Inspect', encodeInspectJobRequest, decodeInspectJobResponse),
-  children: method('quorate.Jobs/Children', encodeJobChildrenRequest, decodeJobChildrenResponse),
-  describe: method('quorate.Jobs/Describe', encodeDescribeQueuesRequest, decodeDescribeQueuesResponse),
-}
+const reads: { readonly [Name in keyof JobReadCalls]: Method<JobReadCalls[Name][0], JobReadCalls[Name][1]> } =
+  {
+    get: method('quorate.Jobs/Get', encodeGetJobRequest, decodeGetJobResponse),
+    list: method('quorate.Jobs/List', encodeListJobsRequest, decodeListJobsResponse),
+    inspect: method('quorate.Jobs/Inspect', encodeInspectJobRequest, decodeInspectJobResponse),
+    children: method('quorate.Jobs/Children', encodeJobChildrenRequest, decodeJobChildrenResponse),
+    describe: method('quorate.Jobs/Describe', encodeDescribeQueuesRequest, decodeDescribeQueuesResponse),
+  }
 
 export interface JobConnection extends Pick<CallContext, 'members' | 'credentials'> {
-  call<Request, Response>(method: Method<Request, Response>, request: Request, kind: CallKind, wait: WaitOptions): Promise<Response>
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    kind: CallKind,
+    wait: WaitOptions,
+  ): Promise<Response>
 }
 
 /** The job queues of a cluster that runs elsewhere. */
@@ -61,7 +79,11 @@ class OneStream<Request, Response> {
   #call: Call | undefined
   #isOver = false
 
-  constructor(connection: JobConnection, opened: Method<Request, Response>, handlers: StreamHandlers<Response>) {
+  constructor(
+    connection: JobConnection,
+    opened: Method<Request, Response>,
+    handlers: StreamHandlers<Response>,
+  ) {
     this.#connection = connection
     this.#method = opened
     this.#handlers = handlers
@@ -84,7 +106,9 @@ class OneStream<Request, Response> {
     const link =
       members.main.link ??
       (await members.main.connect().catch((cause: unknown) => {
-        throw members.hasConnected ? new QuorateError('connection-lost', (cause as Error).message, { cause }) : cause
+        throw members.hasConnected
+          ? new QuorateError('connection-lost', (cause as Error).message, { cause })
+          : cause
       }))
     if (this.#isOver) return
     const { token } = credentials
@@ -105,7 +129,10 @@ class OneStream<Request, Response> {
           const error = errorOf(end, false, link.endpoint.text)
           if (end.kind === 'status' && step === 'elsewhere') members.avoid(link, error.message)
           // The server ends a stream without an error when it shuts down.
-          const goesOn = step === 'elsewhere' || (end.kind === 'status' && end.status === 0) || (step === 'login' && credentials.drop(token))
+          const goesOn =
+            step === 'elsewhere' ||
+            (end.kind === 'status' && end.status === 0) ||
+            (step === 'login' && credentials.drop(token))
           this.#end(goesOn ? new QuorateError('connection-lost', error.message, { cause: error }) : error)
         },
       },

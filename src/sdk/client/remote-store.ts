@@ -94,10 +94,19 @@ export class RemoteStore
   }
 
   /** What the other parts of a client need, and programs must not see. */
-  static partsOf(store: RemoteStore): { calls: Calls; holdings: Holdings; view: Discovery['view']; jobPort: JobPort } {
+  static partsOf(store: RemoteStore): {
+    calls: Calls
+    holdings: Holdings
+    view: Discovery['view']
+    jobPort: JobPort
+  } {
     const wait = readFields('topic', undefined, callFields)
     const view = async () => await store.#call(methods.viewMembers, {}, 'localRead', wait)
-    const jobPort = remoteJobPort({ members: store.#members, credentials: store.#credentials, call: (...given) => store.#call(...given) })
+    const jobPort = remoteJobPort({
+      members: store.#members,
+      credentials: store.#credentials,
+      call: (...given) => store.#call(...given),
+    })
     return { calls: store.#calls, holdings: store.#holdings, view, jobPort }
   }
 

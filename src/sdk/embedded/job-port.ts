@@ -6,7 +6,11 @@ import type { Requests } from './requests.ts'
 const timeoutMs = 7_000
 
 /** The job queues of the node in this process. The program needs no permission. */
-export function localJobPort(jobs: JobService, requests: Pick<Requests, 'check' | 'guardOf'>, calls: { assertOpen(): void }): JobPort {
+export function localJobPort(
+  jobs: JobService,
+  requests: Pick<Requests, 'check' | 'guardOf'>,
+  calls: { assertOpen(): void },
+): JobPort {
   return {
     async write(operations, { id, request }, wait) {
       calls.assertOpen()
@@ -16,7 +20,10 @@ export function localJobPort(jobs: JobService, requests: Pick<Requests, 'check' 
       calls.assertOpen()
       const { transaction, records } = transactionOperation(input)
       requests.check(transaction)
-      return await jobs.write({ timeoutMs, guard: requests.guardOf(signal) }, operations, { transaction, records })
+      return await jobs.write({ timeoutMs, guard: requests.guardOf(signal) }, operations, {
+        transaction,
+        records,
+      })
     },
     read: (name, request, wait) => jobs[name](wait, request as never) as never,
     work: (request, handlers) => opened(handlers, (sink) => jobs.work({ timeoutMs }, request, sink)),
@@ -28,7 +35,6 @@ export function localJobPort(jobs: JobService, requests: Pick<Requests, 'check' 
 }
 
 function opened<Response, Opened extends Feed>(
-
   { onResponse, onEnd }: StreamHandlers<Response>,
   open: (sink: Sink<Response>) => Opened,
 ): { readonly feed: Opened; readonly close: () => void } {

@@ -130,7 +130,10 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   static messagingOf(node: EmbeddedNode & Coordination): Messaging {
     const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
     const jobPort = localJobPort(node.#server.jobs, node.#requests, node.#calls)
-    return lazyMessaging({ ...owner, keys: node, jobPort, registry: node.#server.schemaRegistry.call }, node.#holdings)
+    return lazyMessaging(
+      { ...owner, keys: node, jobPort, registry: node.#server.schemaRegistry.call },
+      node.#holdings,
+    )
   }
 
   /** For the option `ttlSeconds`. Programs do not see it. */

@@ -44,7 +44,11 @@ export class JobClient {
   }
 
   /** A linearizable read, which outlasts an election. */
-  read<Name extends keyof JobReadCalls>(name: Name, request: JobReadCalls[Name][0], signal?: AbortSignal): Promise<JobReadCalls[Name][1]> {
+  read<Name extends keyof JobReadCalls>(
+    name: Name,
+    request: JobReadCalls[Name][0],
+    signal?: AbortSignal,
+  ): Promise<JobReadCalls[Name][1]> {
     const { calls, time, entropy } = this.link
     return calls.run(signal, async () => {
       const endMs = time.monotonicMs() + read.patienceMs

@@ -64,7 +64,9 @@ export class QueueFollower implements ClockFollower {
     if (this.#heldCount > this.#waitingHandlers.length) return working
     const [queue] = (await client.read('describe', { queue: name, withSettings: false, keysMax: 0 })).queues
     const waiting = [...QueueFollower.#all]
-      .filter((each) => each.#queue.name === name && each.#queue.client.link.time.testClock === time.testClock)
+      .filter(
+        (each) => each.#queue.name === name && each.#queue.client.link.time.testClock === time.testClock,
+      )
       .flatMap((each) => each.#waitingHandlers)
     if ((queue?.runs ?? 0) > waiting.length) return working
     for (const job of this.#waitingHandlers.flatMap((awaited) => [...awaited])) {
@@ -72,7 +74,9 @@ export class QueueFollower implements ClockFollower {
       if (status === undefined || status.state >= jobState.finished) return working
     }
     const nextMs = queue?.nextWorkMs || Number.POSITIVE_INFINITY
-    return nextMs <= time.wallMs() ? { busy: `a delayed or recurring job of the queue ${name} is due` } : { nextMs }
+    return nextMs <= time.wallMs()
+      ? { busy: `a delayed or recurring job of the queue ${name} is due` }
+      : { nextMs }
   }
 
   get #waitingHandlers(): Set<JobName>[] {

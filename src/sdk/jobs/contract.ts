@@ -39,7 +39,10 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   /** A mistake in one job adds none. After any other error, some may have been added. */
   addAll(jobs: readonly NewJob<Data>[], options?: Pick<CallOptions, 'signal'>): Promise<AddedJob[]>
   /** Undefined: no job has this id, or `keepMs` has passed since its end. */
-  get(id: string, options?: Pick<CallOptions, 'signal'>): Promise<JobStatus<AsJson<Result>, AsJson<Progress>> | undefined>
+  get(
+    id: string,
+    options?: Pick<CallOptions, 'signal'>,
+  ): Promise<JobStatus<AsJson<Result>, AsJson<Progress>> | undefined>
   /** The job and its children do not start any more, and the signals of running ones abort. False: it is over or missing. */
   cancel(id: string, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
   /** The job does not start before `delayMs` has passed. It never starts earlier than planned. False: no such job waits. */
@@ -48,12 +51,20 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
    * Gives a job the event that it awaits under this name, now or later. False: the job has one already, has stopped waiting for it,
    * or is finished or cancelled. Error `job-not-found`.
    */
-  sendEvent(id: string, name: string, value?: unknown, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
+  sendEvent(
+    id: string,
+    name: string,
+    value?: unknown,
+    options?: Pick<CallOptions, 'signal'>,
+  ): Promise<boolean>
   /**
    * The status now and after changes, until the job is finished, cancelled or dead. A slow loop gets only the newest one. Error
    * `job-not-found`: it has no status, or no more.
    */
-  watch(id: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<JobStatus<AsJson<Result>, AsJson<Progress>>>
+  watch(
+    id: string,
+    options?: Pick<CallOptions, 'signal'>,
+  ): AsyncIterableIterator<JobStatus<AsJson<Result>, AsJson<Progress>>>
   /** Waits until the job has finished. Errors: `job-failed` if it is dead or cancelled, `job-not-found`, `timeout`. */
   result(id: string, options?: ResultOptions): Promise<AsJson<Result>>
   /** Creates or replaces a recurring job. Each occurrence adds one job, while the queue has a worker. */
@@ -198,7 +209,10 @@ export interface TransactionKeys extends KeyTransaction {
     data: NoInfer<Data>,
     options?: Omit<AddJobOptions, 'signal'>,
   ): Promise<AddedJob>
-  cancelJob<Data, Result, Progress, Seen>(queue: Jobs<Data, Result, Progress, Seen>, id: string): Promise<boolean>
+  cancelJob<Data, Result, Progress, Seen>(
+    queue: Jobs<Data, Result, Progress, Seen>,
+    id: string,
+  ): Promise<boolean>
   postponeJob<Data, Result, Progress, Seen>(
     queue: Jobs<Data, Result, Progress, Seen>,
     id: string,
@@ -272,7 +286,10 @@ export interface RunningJob<Data, Result = unknown, Progress = unknown> extends 
   sleep(name: string, delayMs: number): Promise<void>
   /** Resolves with the value that `sendEvent` has given, also earlier, or with undefined after `timeoutMs`. */
   waitForEvent<Value = unknown>(name: string): Promise<AsJson<Value>>
-  waitForEvent<Value = unknown>(name: string, options: { readonly timeoutMs?: number | undefined }): Promise<AsJson<Value> | undefined>
+  waitForEvent<Value = unknown>(
+    name: string,
+    options: { readonly timeoutMs?: number | undefined },
+  ): Promise<AsJson<Value> | undefined>
   /**
    * Adds jobs to a queue once, and resolves with their results when all are over. Error `job-failed`: one is dead or cancelled.
    * With `settled`, it resolves with the outcome of each instead.

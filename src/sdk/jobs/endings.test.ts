@@ -1,7 +1,7 @@
-// The end of a job with a status, when its run has lost the lock or the keys. On whole nodes and in virtual time.
+// The end of a job, when its run has lost the lock or its commit fails. On whole nodes and in virtual time.
 import assert from 'node:assert/strict'
-import { none, quiet, type Story, story } from '../../../test/support/kafka/job-story.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import type { RunningJob, TransactionKeys } from './index.ts'
 
 async function bill(keys: TransactionKeys): Promise<void> {
@@ -13,48 +13,97 @@ async function commitOnce(job: RunningJob<string>): Promise<void> {
   await job.commit(bill).catch((error: unknown) => assert.ok(isQuorateError(error, 'cancelled')))
 }
 
-const stateOf = async (s: Story<string>): Promise<string | undefined> =>
-  (await s.complete(s.adder.jobs.get('a')))?.state
+const stateOf = (s: Story<string>): Promise<string | undefined> => s.stateOf('a')
 
-/** Runs job `a` in a worker that hangs until another one has put the job back, and lets `wake` end that run. */
-async function afterLostLock(s: Story<string>, wake: (job: RunningJob<string>) => unknown): Promise<void> {
-  const { jobs } = s.adder
-  let hasBegun = false
-  const { program, worker } = await s.worker(
-    'stale',
-    async (job) => {
-      hasBegun = true
-      await program.sleep(1_000)
-      await wake(job)
-    },
-    quiet,
-  )
-  await s.complete(jobs.add('invoice', { id: 'a' }))
-  await s.cluster.until(() => hasBegun, 'the job runs')
-  program.machine.pause()
-  const other = await s.worker('other', () => other.program.sleep(1_000), quiet)
-  await s.add(Array.from({ length: 60 }, () => 'filler'))
-  while ((await stateOf(s)) !== 'waiting') await s.cluster.pass(500)
-  await s.complete(other.worker.stop())
-  await s.complete(jobs.pause())
-  program.machine.resume()
-  await s.complete(worker.stop())
-  await s.complete(jobs.resume())
-  await s.worker('last', (job) => job.id === 'a' && commitOnce(job), { concurrency: 10 })
-  await s.untilCounts(none)
-}
-
-story('a run that has lost its lock can still commit, and the job commits once', async (s) => {
-  await afterLostLock(s, commitOnce)
-  assert.deepEqual([await stateOf(s), await s.complete(s.adder.keys.getJson('billed'))], ['finished', 1])
+story('a run that has lost its lock can change nothing, and is told so', async (s) => {
+  for (const knowsOfLoss of [true, false]) {
+    const id = `job ${knowsOfLoss}`
+    const woken = Promise.withResolvers<void>()
+    const codes: unknown[] = []
+    const stale = await s.worker(
+      `stale ${knowsOfLoss}`,
+      async (job) => {
+        await woken.promise
+        const calls = [job.commit(bill), job.commitStep('bill', bill), job.step('mail', () => 1)]
+        for (const call of await Promise.allSettled(calls))
+          codes.push(call.status === 'rejected' && call.reason.code)
+      },
+      quiet,
+    )
+    await s.complete(s.adder.jobs.add('invoice', { id }))
+    await s.untilState(id, 'running')
+    // The clock of a machine that is suspended stands still.
+    if (!knowsOfLoss) stale.program.machine.clock.setRate(0.001)
+    stale.program.machine.pause()
+    await s.untilState(id, 'waiting')
+    stale.program.machine.clock.setRate(1)
+    await s.complete(s.adder.jobs.pause())
+    if (!knowsOfLoss) woken.resolve()
+    stale.program.machine.resume()
+    await s.cluster.pass(100)
+    woken.resolve()
+    await s.complete(stale.worker.stop())
+    assert.deepEqual([codes, await s.stateOf(id)], [Array(3).fill('job-lock-lost'), 'waiting'])
+    assert.equal(await s.complete(s.adder.keys.getJson('billed')), undefined)
+    await s.complete(s.adder.jobs.drain().then(() => s.adder.jobs.resume()))
+  }
 })
 
-story('a handler that gives up because its lock is lost does not finish its job', async (s) => {
-  await afterLostLock(
-    s,
-    ({ signal }) => signal.aborted || new Promise((end) => signal.addEventListener('abort', end)),
+story(
+  'a handler that gives up during an outage does not finish its job, although the cluster still knows its lock',
+  async (s) => {
+    const events: string[] = []
+    const handler = async ({ signal }: RunningJob<string>): Promise<void> => {
+      if (events.push('runs') > 1) return
+      await new Promise((end) => signal.addEventListener('abort', end))
+      events.push(signal.reason.code)
+    }
+    await s.worker('w', handler, quiet)
+    await s.complete(s.adder.jobs.add('invoice', { id: 'a' }))
+    await s.cluster.until(() => events.length === 1, 'the job runs')
+    s.cluster.crash(s.cluster.node(0))
+    await s.cluster.pass(35_000)
+    await s.cluster.startAll()
+    await s.untilState('a', 'finished')
+    assert.deepEqual(events, ['runs', 'job-lock-lost', 'runs'])
+  },
+)
+
+story('a job that is cancelled during a commit which then fails learns of it', async (s) => {
+  const codes: string[] = []
+  await s.worker('w', async (job) => {
+    const failing = async (): Promise<never> => {
+      await s.adder.jobs.cancel('a')
+      await s.adder.sleep(100)
+      throw new Error('out of stock')
+    }
+    await assert.rejects(job.commit(failing))
+    await s.adder.sleep(1)
+    codes.push(job.signal.reason?.code)
+  })
+  await s.complete(s.adder.jobs.add('invoice', { id: 'a' }))
+  await s.cluster.until(() => codes.length > 0, 'the handler ends')
+  assert.deepEqual(codes, ['cancelled'])
+})
+
+story('a commit whose response is lost has happened once, and the job does not run again', async (s) => {
+  const told: unknown[] = []
+  const handler = (job: RunningJob<string>): Promise<void> =>
+    job.commit(async (keys) => {
+      await bill(keys)
+      let count = 0
+      program.line.faults = { delayMs: () => 1, losesResponse: () => ++count === 1 }
+    })
+  const { program } = await s.worker('w', handler, {
+    onError: (error) => told.push(isQuorateError(error) && error.code),
+  })
+  await s.complete(s.adder.jobs.add('invoice', { id: 'a' }))
+  await s.untilCounts(none)
+  await s.cluster.pass(5_000)
+  assert.deepEqual(
+    [await stateOf(s), await s.complete(s.adder.keys.getJson('billed')), told],
+    ['finished', 1, ['outcome-unknown']],
   )
-  assert.deepEqual([await stateOf(s), await s.complete(s.adder.keys.getJson('billed'))], ['finished', 1])
 })
 
 story('a cancelled job whose commit was refused stays cancelled', async (s) => {
@@ -73,7 +122,6 @@ story('a job whose end cannot be stored while its lock lasts runs again', async 
     'w',
     () => {
       if (++runCount > 1) return
-      program.keys.refusal = new QuorateError('no-leader', 'the majority is lost')
       s.cluster.network.partition(
         [program.machine.name],
         s.cluster.nodes.map(({ name }) => name),
@@ -84,9 +132,8 @@ story('a job whose end cannot be stored while its lock lasts runs again', async 
   )
   await s.complete(s.adder.jobs.add('export', { id: 'a' }))
   await s.cluster.until(() => runCount === 1, 'the job runs')
-  await s.cluster.pass(14_000)
+  await s.cluster.pass(35_000)
   s.cluster.network.heal()
-  program.keys.refusal = undefined
   await s.untilCounts(none)
   assert.deepEqual([await stateOf(s), runCount], ['finished', 2])
 })

@@ -8,7 +8,15 @@ export const patienceMs = 60_000
 /** Whether the same request may succeed when the cluster has recovered. */
 export function isPassing(error: unknown): boolean {
   return isQuorateError(
-    error, 'timeout', 'outcome-unknown', 'leader-wait-timeout', 'revision-wait-timeout', 'no-leader', 'not-leader',
-    'leader-changed', 'overloaded', 'connection-lost',
+    error,
+    'timeout',
+    'outcome-unknown',
+    'leader-wait-timeout',
+    'revision-wait-timeout',
+    'no-leader',
+    'not-leader',
+    'leader-changed',
+    'overloaded',
+    'connection-lost',
   )
 }

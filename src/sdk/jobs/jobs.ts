@@ -1,5 +1,13 @@
 import { present, QuorateError } from '../../base/util/index.ts'
-import { type ConfigureQueue, type JobOperation, type JobResult, jobState, type ListedJob as ListedMessage, type QueueInfo } from '../../etcd/codec/index.ts'
+import {
+  type ConfigureQueue,
+  type JobOperation,
+  type JobResult,
+  type JobStatus,
+  jobState,
+  type ListedJob as ListedMessage,
+  type QueueInfo,
+} from '../../etcd/codec/index.ts'
 import { topicOfQueue } from '../../etcd/job-service/index.ts'
 import { jobLimits } from '../../etcd/jobs/index.ts'
 import type { OpenTransaction, Participant } from '../api/index.ts'
@@ -11,8 +19,22 @@ import { noteAwaited } from './clock-follower.ts'
 import type * as api from './contract.ts'
 import { type CheckedJob, checkedJob, checkedJobs, encoded, type Queue, queues, traced } from './new-jobs.ts'
 import {
-  callable, count, delay, jobFields, jsonOf, readKeyLimits, readRateLimit, readSchedule, readSignal, readWork, shortText, signalField,
-  timeout, timerMsMax, within,
+  callable,
+  count,
+  delay,
+  jobFields,
+  jsonOf,
+  readId,
+  readKeyLimits,
+  readRateLimit,
+  readSchedule,
+  readSignal,
+  readWork,
+  shortText,
+  signalField,
+  timeout,
+  timerMsMax,
+  within,
 } from './options.ts'
 import { letterOf, listedOf, resultOf, scheduleOf, settingsOf, stateNames, statusOf } from './shown.ts'
 import { checkTakeover, createOrTakeOver } from './takeover.ts'
@@ -37,12 +59,20 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   constructor(client: JobClient, name: string, options?: unknown) {
     if (typeof name !== 'string' || !/^[\w.-]+$/.test(name) || name.length > jobLimits.nameLength) {
       const found = typeof name === 'string' ? JSON.stringify(name) : describe(name)
-      throw invalid(`jobs: the name must have 1 to ${jobLimits.nameLength} letters, digits, ".", "_" or "-", not ${found}`)
+      throw invalid(
+        `jobs: the name must have 1 to ${jobLimits.nameLength} letters, digits, ".", "_" or "-", not ${found}`,
+      )
     }
     const { format, results } = readFields('jobs', options, { format: readFormat, results: booleanValue })
     this.name = name
     this.topic = topicOfQueue(name)
-    this.#queue = { client, name, codec: format, keepsResults: results, destination: { system: 'quorate', name } }
+    this.#queue = {
+      client,
+      name,
+      codec: format,
+      keepsResults: results,
+      destination: { system: 'quorate', name },
+    }
     queues.set(this, this.#queue)
   }
 
@@ -75,8 +105,15 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
     return await traceSend(this.#queue.destination, send, ({ id }) => ({ 'message.id': id }))
   }
 
-  async #add({ job, replace }: CheckedJob, sending: Sending | undefined, signal: AbortSignal | undefined): Promise<api.AddedJob> {
-    const { changed } = await this.#write({ kind: 'add', add: { queue: this.name, job: traced(job, sending), replace } }, signal)
+  async #add(
+    { job, replace }: CheckedJob,
+    sending: Sending | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<api.AddedJob> {
+    const { changed } = await this.#write(
+      { kind: 'add', add: { queue: this.name, job: traced(job, sending), replace } },
+      signal,
+    )
     return { id: job.id, isNew: changed }
   }
 
@@ -111,11 +148,19 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   }
 
   async cancel(id: string, options?: SignalOption): Promise<boolean> {
-    return await this.#changes('cancel', { kind: 'cancel', cancel: { queue: this.name, id: readId(id, 'cancel') } }, options)
+    return await this.#changes(
+      'cancel',
+      { kind: 'cancel', cancel: { queue: this.name, id: readId(id, 'cancel') } },
+      options,
+    )
   }
 
   async postpone(id: string, delayMs: number, options?: SignalOption): Promise<boolean> {
-    const postpone = { queue: this.name, id: readId(id, 'postpone'), delayMs: delay(delayMs, 'postpone: delayMs') }
+    const postpone = {
+      queue: this.name,
+      id: readId(id, 'postpone'),
+      delayMs: delay(delayMs, 'postpone: delayMs'),
+    }
     return await this.#changes('postpone', { kind: 'postpone', postpone }, options)
   }
 
@@ -130,7 +175,9 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   }
 
   async *watch(id: string, options?: SignalOption): AsyncGenerator<api.JobStatus, undefined> {
-    for await (const status of watchStatus(this.#queue, readId(id, 'watch'), { signal: readSignal('watch', options) }))
+    for await (const status of watchStatus(this.#queue, readId(id, 'watch'), {
+      signal: readSignal('watch', options),
+    }))
       yield statusOf(status)
     return undefined
   }
@@ -139,10 +186,9 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
     const limits = readFields('result', options, { waitMs: optional(timeout), ...signalField })
     const forget = noteAwaited({ queue: this.name, id: readId(id, 'result') })
     try {
-      const statuses = await Array.fromAsync(watchStatus(this.#queue, id, limits), (status) =>
-        status.state >= jobState.finished ? status : undefined,
-      )
-      return resultOf(present(statuses.at(-1), 'a watch ends with a job that is over'))
+      let last: JobStatus | undefined
+      for await (const status of watchStatus(this.#queue, id, limits)) last = status
+      return resultOf(present(last, 'a watch ends with a job that is over'))
     } finally {
       forget()
     }
@@ -150,7 +196,10 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
 
   // ---- workers ----------------------------------------------------------------------------------------------------
 
-  async work(handler: (job: api.RunningJob<unknown>) => unknown, options?: api.WorkOptions<unknown>): Promise<api.JobWorker> {
+  async work(
+    handler: (job: api.RunningJob<unknown>) => unknown,
+    options?: api.WorkOptions<unknown>,
+  ): Promise<api.JobWorker> {
     callable(handler, 'work: the handler')
     const worker = new Worker(this.#queue, { ...readWork(options), handler })
     const { link, workers } = this.#queue.client
@@ -174,13 +223,27 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   }
 
   async counts(options?: SignalOption): Promise<api.JobCounts> {
-    const { waiting = 0, running = 0, delayed = 0, sleeping = 0, dead = 0 } = (await this.#describe('counts', options)) ?? {}
+    const {
+      waiting = 0,
+      running = 0,
+      delayed = 0,
+      sleeping = 0,
+      dead = 0,
+    } = (await this.#describe('counts', options)) ?? {}
     return { pending: waiting + running, delayed: delayed + sleeping, dead }
   }
 
   async stats(options?: SignalOption): Promise<api.QueueStats> {
     const queue = await this.#describe('stats', options)
-    const { waiting = 0, running = 0, delayed = 0, overdue = 0, sleeping = 0, dead = 0, workers = 0 } = queue ?? {}
+    const {
+      waiting = 0,
+      running = 0,
+      delayed = 0,
+      overdue = 0,
+      sleeping = 0,
+      dead = 0,
+      workers = 0,
+    } = queue ?? {}
     return { waiting, running, delayed, overdue, sleeping, dead, workers }
   }
 
@@ -190,27 +253,41 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
 
   async list(given: api.JobState, options?: api.ListJobsOptions): Promise<api.JobPage<unknown>> {
     const state = jobState[oneOf(stateNames)(given ?? null, 'list: the state')]
-    const { signal, limit, after = '' } = readFields('list', options, {
+    const {
+      signal,
+      limit,
+      after = '',
+    } = readFields('list', options, {
       limit: count(100, jobLimits.listed),
       after: optional(shortText),
       ...signalField,
     })
     const { client, name: queue, codec } = this.#queue
-    const { jobs, next } = await client.read('list', { queue, state, limit, after, dataBytesMax: undefined }, signal)
+    const { jobs, next } = await client.read(
+      'list',
+      { queue, state, limit, after, dataBytesMax: undefined },
+      signal,
+    )
     return { jobs: jobs.map((job) => listedOf(codec, job)), next: next || undefined }
   }
 
   async drain(options?: api.DrainOptions): Promise<number> {
-    const { delayed, finished, signal } = readFields('drain', options, { delayed: booleanValue, finished: booleanValue, ...signalField })
+    const { delayed, finished, signal } = readFields('drain', options, {
+      delayed: booleanValue,
+      finished: booleanValue,
+      ...signalField,
+    })
     const pending = delayed ? [jobState.delayed, jobState.sleeping, jobState.waiting] : [jobState.waiting]
-    if (delayed && finished) throw invalid('drain: finished excludes delayed, because it leaves all jobs that are not over')
+    if (delayed && finished)
+      throw invalid('drain: finished excludes delayed, because it leaves all jobs that are not over')
     let removedCount = 0
-    for (const state of finished ? [jobState.finished, jobState.cancelled] : pending) removedCount += await this.#drain(state, signal)
+    for (const state of finished ? [jobState.finished, jobState.cancelled] : pending)
+      removedCount += await this.#drain(state, signal)
     return removedCount
   }
 
   async #drain(state: number, signal: AbortSignal | undefined): Promise<number> {
-    for (let removedCount = 0; ; ) {
+    for (let removedCount = 0; ;) {
       const { count: some } = await this.#write({ kind: 'drain', drain: { queue: this.name, state } }, signal)
       removedCount += some
       if (some < jobLimits.drained) return removedCount
@@ -232,7 +309,9 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   }
 
   async setRateLimit(limit: api.RateLimit | undefined, options?: SignalOption): Promise<void> {
-    await this.#configure('setRateLimit', options, { rate: readRateLimit(limit, 'setRateLimit') ?? { count: 0, perMs: 0 } })
+    await this.#configure('setRateLimit', options, {
+      rate: readRateLimit(limit, 'setRateLimit') ?? { count: 0, perMs: 0 },
+    })
   }
 
   async setConcurrency(limit: number | undefined, options?: SignalOption): Promise<void> {
@@ -246,13 +325,23 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
 
   #configure(call: string, options: unknown, changes: Partial<ConfigureQueue>): Promise<boolean> {
     const unchanged = { isPaused: undefined, concurrency: undefined, rate: undefined, keys: undefined }
-    return this.#changes(call, { kind: 'configure', configure: { queue: this.name, ...unchanged, ...changes } }, options)
+    return this.#changes(
+      call,
+      { kind: 'configure', configure: { queue: this.name, ...unchanged, ...changes } },
+      options,
+    )
   }
 
   async schedule(name: string, data: unknown, options: api.ScheduleOptions): Promise<api.Schedule<unknown>> {
     shortText(name, 'schedule: the name')
     const { rules, signal } = readSchedule(options, this.#queue.keepsResults)
-    const schedule = { ...rules, name, data: encoded(this.#queue, 'schedule', data, jobLimits.scheduleBytes), nextMs: 0, lastMs: 0 }
+    const schedule = {
+      ...rules,
+      name,
+      data: encoded(this.#queue, 'schedule', data, jobLimits.scheduleBytes),
+      nextMs: 0,
+      lastMs: 0,
+    }
     const result = await this.#write({ kind: 'schedule', schedule: { queue: this.name, schedule } }, signal)
     return scheduleOf(this.#queue.codec, { ...(result.schedule ?? schedule), data: schedule.data })
   }
@@ -264,7 +353,9 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
 
   async schedules(options?: SignalOption): Promise<api.Schedule<unknown>[]> {
     const { schedules = [] } = (await this.#describe('schedules', options, true)) ?? {}
-    return schedules.map((each) => scheduleOf(this.#queue.codec, each)).sort((one, other) => (one.name < other.name ? -1 : 1))
+    return schedules
+      .map((each) => scheduleOf(this.#queue.codec, each))
+      .sort((one, other) => (one.name < other.name ? -1 : 1))
   }
 
   // ---- dead letters -----------------------------------------------------------------------------------------------
@@ -279,7 +370,7 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   async *#deadPages(signal: AbortSignal | undefined): AsyncGenerator<readonly ListedMessage[], void> {
     const request = { queue: this.name, state: jobState.dead, limit: 250, dataBytesMax: undefined }
     let left: number | undefined
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const { jobs, next, total } = await this.#queue.client.read('list', { ...request, after }, signal)
       left ??= total
       yield jobs.slice(0, left)
@@ -297,29 +388,32 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
     return this.#removeDeadLetters('deleteDeadLetters', options, (discard) => ({ kind: 'discard', discard }))
   }
 
-  async #removeDeadLetters(call: string, options: unknown, operationOf: (job: { queue: string; number: number }) => JobOperation): Promise<number> {
+  async #removeDeadLetters(
+    call: string,
+    options: unknown,
+    operationOf: (job: { queue: string; number: number }) => JobOperation,
+  ): Promise<number> {
     const { where, signal } = readFields(call, options, {
       where: optional(callable<(letter: api.DeadLetter<unknown>) => boolean>),
       ...signalField,
     })
     let removedCount = 0
     for await (const page of this.#deadPages(signal)) {
-      const selected = page.filter((job) => where === undefined || isSelected(call, where(letterOf(this.#queue.codec, job))))
-      const writes = selected.map(({ status }) => this.#write(operationOf({ queue: this.name, number: status?.number ?? 0 }), signal))
+      const selected = page.filter(
+        (job) => where === undefined || isSelected(call, where(letterOf(this.#queue.codec, job))),
+      )
+      const writes = selected.map(({ status }) =>
+        this.#write(operationOf({ queue: this.name, number: status?.number ?? 0 }), signal),
+      )
       removedCount += (await Promise.all(writes)).filter(({ changed }) => changed).length
     }
     return removedCount
   }
 }
 
-/** The id of a recurring job has the names of its queue and its schedule, so it can be longer than one that a caller chooses. */
-function readId(id: unknown, call: string): string {
-  const isLong = typeof id === 'string' && id.length > jobLimits.textLength && id.length <= 2 * jobLimits.textLength + 16
-  return isLong && id.includes('.jobs/') && id.isWellFormed() ? id : shortText(id, `${call}: the id`)
-}
-
 /** A promise would select every letter. */
 function isSelected(call: string, result: unknown): boolean {
-  if (result instanceof Promise) throw new QuorateError('invalid-argument', `${call}: where must not be asynchronous`)
+  if (result instanceof Promise)
+    throw new QuorateError('invalid-argument', `${call}: where must not be asynchronous`)
   return Boolean(result)
 }

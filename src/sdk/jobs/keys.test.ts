@@ -1,288 +1,115 @@
-// The features of a queue that use its keys, on whole nodes and in virtual time.
+// Jobs by key: turns, order and limits, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
-import { forever, none, quiet, type Story, story } from '../../../test/support/kafka/job-story.ts'
-import { messageOf, QuorateError } from '../../base/util/index.ts'
-import { type Job, type JobStatus, type NewJob, OpenJobs } from './index.ts'
+import { forever, names, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
+import type { NewJob, RunningJob } from './index.ts'
 
-async function statusOf(s: Story<string>, id: string): Promise<Partial<JobStatus> | undefined> {
-  const status = await s.complete(s.adder.jobs.get(id))
-  return (
-    status &&
-    JSON.parse(JSON.stringify({ state: status.state, attempts: status.attempts, error: status.error }))
+/** The first letter of each job is its key. */
+function add(
+  s: Story<string>,
+  items: readonly string[],
+  options: Partial<NewJob<string>> = {},
+): Promise<unknown> {
+  return s.complete(
+    s.adder.jobs.addAll(items.map((data) => ({ data, id: data, key: data.charAt(0), ...options }))),
   )
 }
 
-story('an id is in use until keepMs after its job has finished', async (s) => {
-  const { jobs } = s.adder
-  const add = (data: string) => jobs.add(data, { id: 'order "1"/ü', keepMs: 20_000 })
-  const added = await s.complete(Promise.all([add('first'), add('first'), add('first')]))
-  assert.deepEqual(added.map(({ isNew }) => isNew).sort(), [false, false, true])
-  assert.deepEqual(await statusOf(s, 'order "1"/ü'), { state: 'waiting', attempts: 0 })
+story('keys take turns, so a quiet one does not wait behind a backlog', async (s) => {
+  await add(s, names('a', 2_000))
+  await add(s, names('b', 2))
+  await s.add(['-plain'])
   const ran: string[] = []
-  const { promise: held, resolve } = Promise.withResolvers<void>()
-  await s.worker('w', ({ id, data }) => ran.push(`${id} ${data}`) && held)
-  await s.cluster.until(() => ran.length > 0, 'the job runs')
-  assert.equal((await statusOf(s, 'order "1"/ü'))?.state, 'running')
-  resolve()
-  await s.untilCounts(none)
-  assert.equal((await statusOf(s, 'order "1"/ü'))?.state, 'finished')
-  assert.equal((await s.complete(add('second'))).isNew, false)
-  await s.cluster.pass(25_000)
-  assert.equal(await statusOf(s, 'order "1"/ü'), undefined)
-  assert.equal((await s.complete(add('third'))).isNew, true)
-  await s.untilCounts(none)
-  assert.deepEqual(ran, ['order "1"/ü first', 'order "1"/ü third'])
+  await s.worker(
+    'w',
+    ({ data, key = '-' }) => ran.push(data.startsWith(key) ? data : '?') && s.cluster.scheduler.wait(100),
+  )
+  await s.cluster.until(() => ran.length === 7, 'some have run')
+  await add(s, ['c0'])
+  await s.cluster.until(() => ran.length === 10, 'more have run')
+  assert.deepEqual(ran, ['a0', 'b0', '-plain', 'a1', 'b1', 'a2', 'a3', 'a4', 'c0', 'a5'])
 })
 
 story(
-  'a cancelled job does not run, also after its id was used again or its status has expired',
+  'the jobs of a key run in order through a retry, a sleep and a dead worker, while other keys go on',
   async (s) => {
-    const { jobs } = s.adder
-    const ran: string[] = []
-    await s.worker('w', ({ data }) => ran.push(data))
-    for (const id of ['moved', 'dropped']) {
-      await s.complete(jobs.add('old', { id, delayMs: 10_000, keepMs: 1_000 }))
-      assert.deepEqual([await s.complete(jobs.cancel(id)), await s.complete(jobs.cancel(id))], [true, false])
+    await s.complete(s.adder.jobs.setKeyLimits({ inOrder: true }))
+    await add(s, ['a-throws', 'a-sleeps', 'a-hangs', 'a-dies'])
+    await add(s, ['a-urgent'], { priority: 'high' })
+    await add(s, ['b0', 'b1'])
+    const events: string[] = []
+    const handler = async (job: RunningJob<string>): Promise<void> => {
+      const { data, attempt } = job
+      events.push(data)
+      if (data === 'a-dies' || (data === 'a-throws' && attempt === 1)) throw new Error('planned')
+      if (data === 'a-sleeps') await job.sleep('nap', 5_000)
+      if (data === 'a-hangs' && events.at(-2) !== data) await forever
     }
-    assert.equal((await statusOf(s, 'moved'))?.state, 'cancelled')
-    assert.equal((await s.complete(jobs.add('new', { id: 'moved', delayMs: 20_000 }))).isNew, true)
-    await s.untilCounts(none)
-    assert.deepEqual(ran, ['new'])
-    assert.deepEqual(
-      [await s.complete(jobs.cancel('moved')), await s.complete(jobs.cancel('unknown'))],
-      [false, false],
-    )
+    const options = { ...quiet, concurrency: 10, attempts: 2 }
+    const { program } = await s.worker('first', handler, options)
+    await s.cluster.until(() => events.includes('a-hangs'), 'the third job runs')
+    program.machine.kill()
+    await s.worker('second', handler, options)
+    await s.untilCounts({ ...none, dead: 1 })
+    const twice = ['a-sleeps', 'a-hangs', 'a-dies'].flatMap((data) => [data, data])
+    assert.deepEqual(events, ['a-throws', 'b0', 'b1', 'a-throws', ...twice, 'a-urgent'])
   },
 )
-
-story('a running job learns of its cancellation, and gets no retry', async (s) => {
-  const runs: Job<string>[] = []
-  const handler = (job: Job<string>): Promise<never> =>
-    new Promise((_, reject) => {
-      runs.push(job)
-      job.signal.addEventListener('abort', () => reject(job.signal.reason))
-    })
-  await s.worker('w', handler, { ...quiet, concurrency: 2 })
-  for (const id of ['1', '10']) await s.complete(s.adder.jobs.add('long', { id }))
-  await s.cluster.pass(2_000)
-  assert.equal(await s.complete(s.adder.jobs.cancel('1')), true)
-  await s.untilCounts({ ...none, pending: 1 })
-  await s.cluster.pass(5_000)
-  assert.deepEqual(
-    runs.map(({ id, signal }) => `${id} ${signal.reason?.code}`),
-    ['1 cancelled', '10 undefined'],
-  )
-  assert.equal((await statusOf(s, '1'))?.state, 'cancelled')
-})
 
 story(
-  'the status follows a job through retries and dead letters, which keep the causes of the error',
+  'a cancelled job frees its key only when its handler has ended, and a sleeping one at once',
   async (s) => {
     const { jobs } = s.adder
-    let isBroken = true
-    const handler = (): void => {
-      if (isBroken) throw new Error('fetch failed', { cause: new Error('connect ECONNREFUSED') })
-    }
-    await s.worker('w', handler, { ...quiet, attempts: 2, backoffMs: 5_000 })
-    await s.complete(jobs.addAll(['a', 'b'].map((id) => ({ id, data: id }))))
-    await s.untilCounts({ ...none, delayed: 2 })
-    assert.deepEqual(await statusOf(s, 'a'), { state: 'waiting', attempts: 1, error: 'fetch failed' })
-    await s.untilCounts({ ...none, dead: 2 })
-    assert.deepEqual(await statusOf(s, 'a'), { state: 'dead', attempts: 2, error: 'fetch failed' })
-    assert.match(
-      (await s.deadLetters())[0]?.stack ?? '',
-      /^Error: fetch failed\n.*keys\.test\.ts.*Caused by: .*ECONNREFUSED/s,
-    )
-    assert.equal((await s.complete(jobs.add('again', { id: 'a' }))).isNew, false)
-    isBroken = false
-    await s.complete(jobs.retryDeadLetters({ where: ({ id }) => id === 'a' }))
-    await s.complete(jobs.deleteDeadLetters())
-    await s.untilCounts(none)
-    assert.deepEqual([(await statusOf(s, 'a'))?.state, await statusOf(s, 'b')], ['finished', undefined])
-  },
-)
-
-story('a handler that takes too long fails, and frees its slot', async (s) => {
-  const runs: Job<string>[] = []
-  await s.worker('w', (job) => (runs.push(job) && job.data === 'hangs' ? forever : undefined), {
-    ...quiet,
-    timeoutMs: 2_000,
-    attempts: 2,
-  })
-  await s.add(['hangs', 'quick'])
-  await s.untilCounts({ ...none, dead: 1 })
-  assert.deepEqual(
-    runs.map(({ data, signal }) => `${data} ${signal.reason?.code}`),
-    ['hangs timeout', 'quick undefined', 'hangs timeout'],
-  )
-  assert.equal((await s.deadLetters())[0]?.error, 'the handler has taken more than 2000 ms')
-})
-
-story('a worker reports a lost lock, and an error that is thrown after it', async (s) => {
-  for (const throws of [false, true]) {
-    const told: string[] = []
-    const { promise: held, resolve } = Promise.withResolvers<void>()
-    let runCount = 0
-    const handler = async (): Promise<void> => {
-      if (++runCount > 1) return
-      await held
-      if (throws) throw new Error('too late')
-    }
-    const { program, worker } = await s.worker(`w${throws}`, handler, {
-      onError: (error) => told.push(messageOf(error)),
+    await s.complete(jobs.setKeyLimits({ inOrder: true }))
+    await add(s, ['a-runs', 'a-sleeps', 'a-last'])
+    const held = Promise.withResolvers<void>()
+    await s.worker('w', (job) => (job.data === 'a-runs' ? held.promise : job.waitForEvent('never')), {
+      ...quiet,
+      concurrency: 3,
     })
-    const [added] = await s.add(['report'])
-    await s.cluster.until(() => runCount === 1, 'the job runs')
-    program.machine.pause()
-    await s.cluster.pass(35_000)
-    program.machine.resume()
+    await s.complete(jobs.cancel('a-runs'))
     await s.cluster.pass(1_000)
-    resolve()
-    await s.untilCounts(none)
-    const lost = `job ${added?.id} can run again, because its worker has lost the lock`
-    assert.deepEqual([runCount, told], [2, throws ? ['too late', lost] : [lost]])
-    await s.complete(worker.stop())
+    assert.equal(await s.stateOf('a-sleeps'), 'waiting')
+    held.reject(new Error('aborted'))
+    await s.untilState('a-sleeps', 'sleeping')
+    assert.equal(await s.stateOf('a-last'), 'waiting')
+    await s.complete(jobs.cancel('a-sleeps'))
+    await s.untilState('a-last', 'sleeping', 100)
+  },
+)
+
+story('a limit on concurrency holds for each key in all workers, and not for jobs without one', async (s) => {
+  const { jobs } = s.adder
+  await s.complete(jobs.setKeyLimits({ concurrency: 2 }))
+  await add(s, [...names('a', 6), ...names('b', 6)])
+  await s.add(names('-', 5))
+  const running: string[] = []
+  for (const name of ['v', 'w'])
+    await s.worker(name, ({ data }) => running.push(data.charAt(0)) && forever, { concurrency: 10 })
+  const settlesAt = async (expected: string): Promise<void> => {
+    await s.cluster.pass(1_000)
+    assert.equal(running.toSorted().join(''), expected)
   }
-})
-
-story('a pause holds for running and new workers, and uses up no attempt', async (s) => {
-  const { jobs } = s.adder
-  const attempts: number[] = []
-  await s.worker('early', ({ attempt }) => attempts.push(attempt), { concurrency: 5, interruptions: 1 })
-  await s.complete(jobs.pause())
-  await s.cluster.pass(50)
-  await s.add(['a', 'b', 'c'])
-  await s.worker('late', ({ attempt }) => attempts.push(attempt), { interruptions: 1 })
-  await s.cluster.pass(60_000)
-  assert.deepEqual(
-    [attempts, await s.complete(jobs.settings())],
-    [[], { isPaused: true, rateLimit: undefined }],
+  await settlesAt('-----aabb')
+  await s.complete(jobs.setKeyLimits({ concurrency: 3 }))
+  await settlesAt('-----aaabbb')
+  assert.deepEqual((await s.complete(jobs.settings())).keyLimits, { concurrency: 3 })
+  await s.complete(jobs.setKeyLimits(undefined))
+  await settlesAt('-----aaaaaabbbbbb')
+  assert.equal((await s.complete(jobs.settings())).keyLimits, undefined)
+  await assert.rejects(
+    jobs.setKeyLimits({ inOrder: true, concurrency: 2 }),
+    /in order have a concurrency of 1/,
   )
-  await s.untilCounts({ ...none, pending: 3 })
-  await s.complete(jobs.resume())
+})
+
+story('a rate limit holds for each key, also while it has no job, and takes no slot', async (s) => {
+  await s.complete(s.adder.jobs.setKeyLimits({ rateLimit: { count: 2, perMs: 10_000 } }))
+  const startMs = s.nowMs
+  const starts: string[] = []
+  await s.worker('w', ({ data }) => starts.push(`${data}@${Math.floor((s.nowMs - startMs) / 2_000) * 2}`))
+  await add(s, [...names('a', 5), 'b0', 'b1'])
+  await s.cluster.pass(5_000)
+  await add(s, ['b2', 'c0'])
   await s.untilCounts(none)
-  assert.deepEqual(attempts, [1, 1, 1])
-})
-
-story('a rate limit holds for all workers together, and ends at once when it is removed', async (s) => {
-  const { jobs } = s.adder
-  const starts: number[] = []
-  await s.complete(jobs.setRateLimit({ count: 10, perMs: 2_000 }))
-  for (const name of ['a', 'b', 'c']) await s.worker(name, () => starts.push(s.nowMs), { concurrency: 7 })
-  await s.add(Array<string>(100).fill('mail'))
-  await s.cluster.until(() => starts.length >= 50, 'half of the jobs run')
-  const distances = starts.slice(10).map((startMs, i) => startMs - (starts[i] ?? 0))
-  assert.ok(Math.min(...distances) > 1_950 && Math.max(...distances) < 2_300, String(distances))
-  await s.complete(jobs.setRateLimit({ count: 1, perMs: 3_600_000 }))
-  await s.cluster.pass(1_000)
-  await s.complete(jobs.setRateLimit(undefined))
-  await s.untilCounts(none, 3_000)
-  assert.equal(starts.length, 100)
-})
-
-story(
-  'a cancelled job takes no permit, whether it was cancelled before its delivery or in its slot',
-  async (s) => {
-    const { jobs } = s.adder
-    const ran: string[] = []
-    const add = (...ids: string[]) => s.complete(jobs.addAll(ids.map((id) => ({ id, data: id }))))
-    const cancel = (...ids: string[]) => s.complete(Promise.all(ids.map((id) => jobs.cancel(id))))
-    await s.complete(jobs.setRateLimit({ count: 2, perMs: 20_000 }))
-    await add('a', 'b', 'c', 'd')
-    await cancel('a', 'b')
-    await s.worker('w', ({ data }) => ran.push(data), { concurrency: 2 })
-    await s.untilCounts(none, 5_000)
-    await add('e', 'f', 'g', 'h')
-    await s.cluster.pass(2_000)
-    await cancel('e', 'f')
-    await s.untilCounts(none, 20_000)
-    assert.deepEqual(ran, ['c', 'd', 'g', 'h'])
-  },
-)
-
-story(
-  'a schedule adds one job for each occurrence, and after a gap the last or all that it missed',
-  async (s) => {
-    const { jobs } = s.adder
-    const times: Record<string, number[]> = { last: [], all: [] }
-    const handler = ({ data, scheduledMs = 0 }: Job<string>): unknown =>
-      times[data]?.push(scheduledMs / 10_000)
-    const schedule = () =>
-      s.complete(
-        Promise.all([
-          jobs.schedule('a', 'last', { cron: '*/10 * * * * *' }),
-          jobs.schedule('b', 'all', { everyMs: 10_000, missed: 'all' }),
-        ]),
-      )
-    const [{ nextMs = 0 }] = await schedule()
-    const until = (count: number) => s.cluster.pass(nextMs + 10_000 * count - s.adder.link.time.wallMs())
-    const workers = [await s.worker('a', handler), await s.worker('b', handler), await s.worker('c', handler)]
-    await until(1.5)
-    for (const { worker } of workers) await s.complete(worker.stop())
-    await until(4.5)
-    await schedule()
-    await s.worker('d', handler)
-    await until(5.5)
-    const listed = await s.complete(jobs.schedules())
-    assert.deepEqual(listed[0], {
-      ...{ name: 'a', data: 'last', cron: '*/10 * * * * *', timeZone: 'UTC', missed: 'last' },
-      ...{ lastMs: nextMs + 50_000, nextMs: nextMs + 60_000 },
-    })
-    assert.deepEqual(
-      [await s.complete(jobs.unschedule('b')), await s.complete(jobs.unschedule('b'))],
-      [true, false],
-    )
-    await until(6.5)
-    const numbered = (all: number[] = []): number[] => all.map((time) => time - nextMs / 10_000)
-    assert.deepEqual(
-      [numbered(times.last), numbered(times.all)],
-      [
-        [0, 1, 4, 5, 6],
-        [0, 1, 2, 3, 4, 5],
-      ],
-    )
-  },
-)
-
-story('a worker without the keys does not start', async (s) => {
-  const program = s.program('denied')
-  program.keys.refusal = new QuorateError('permission-denied', 'no role allows it')
-  const message = /^a worker of mail has to read and write the keys mail\.jobs\/\*: ./
-  await assert.rejects(s.complete(program.jobs.work(String)), { code: 'permission-denied', message })
-  const ofBrokers = new OpenJobs<string>(program.link, 'mail')
-  await assert.rejects(s.complete(ofBrokers.work(String)), { code: 'unimplemented', message })
-})
-
-story('addAll keeps the order of its results, and a mistake in any argument adds nothing', async (s) => {
-  const { jobs } = s.adder
-  const mistakes: [() => Promise<unknown>, RegExp][] = [
-    [
-      () => jobs.addAll([{ data: 'a' }, { data: 'b', delay: 1 } as NewJob<string>]),
-      /job 1 has no field "delay"/,
-    ],
-    [() => jobs.addAll([{ data: 'a' }, { data: '.'.repeat(600_000) }]), /524288 is the limit/],
-    [() => jobs.add('a', { id: '' }), /add: id must be a string of 1 to 256/],
-    [() => jobs.schedule('a', '', { cron: '0 0 31 2 *' }), /cron matches no time/],
-    [() => jobs.schedule('a', '', { cron: '@daily', everyMs: 100 }), /either cron or everyMs/],
-    [() => jobs.schedule('a', '', { everyMs: 99 }), /everyMs must be a whole number from 100/],
-    [() => jobs.schedule('a', '', { everyMs: 100, timeZone: 'UTC' }), /timeZone applies only to cron/],
-    [() => jobs.setRateLimit({ count: 0, perMs: 1 }), /count must be a whole number from 1/],
-    [() => jobs.work(String, { timeoutMs: 0 }), /timeoutMs must be a whole number from 1/],
-  ]
-  for (const [call, message] of mistakes) await assert.rejects(s.complete(call()), message)
-  assert.deepEqual([await s.complete(jobs.counts()), await s.complete(jobs.schedules())], [none, []])
-  const many = Array.from({ length: 300 }, (_, i) => ({
-    data: '',
-    id: i % 3 === 0 ? `${i % 150}` : undefined,
-  }))
-  const added = await s.complete(jobs.addAll(many))
-  assert.ok(many.every(({ id }, i) => id === undefined || added[i]?.id === id))
-  assert.equal(added.filter(({ isNew }) => isNew).length, 250)
-  await s.untilCounts({ ...none, pending: 250 })
-})
-
-story('jobs with ids are added together although they fit into no single transaction', async (s) => {
-  const jobs = ['a', 'b', 'c', 'd', 'e', 'f'].map((id) => s.adder.jobs.add(id.repeat(400_000), { id }))
-  assert.ok((await s.complete(Promise.all(jobs))).every(({ isNew }) => isNew))
-  await s.untilCounts({ ...none, pending: 6 })
+  assert.equal(starts.toSorted().join(' '), 'a0@0 a1@0 a2@10 a3@10 a4@20 b0@0 b1@0 b2@10 c0@4')
 })

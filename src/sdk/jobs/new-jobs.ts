@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/util/index.ts'
-import { jobPriority, type NewJob as JobMessage, type RecordHeader } from '../../etcd/codec/index.ts'
+import { jobPriority, type NewJob as JobMessage } from '../../etcd/codec/index.ts'
 import { jobLimits } from '../../etcd/jobs/index.ts'
 import { bytes, describe, invalid, readFields } from '../arguments/index.ts'
 import type { Codec } from '../topics/index.ts'
@@ -24,10 +24,15 @@ export interface CheckedJob {
   readonly replace: boolean
 }
 
-const noHeaders: readonly RecordHeader[] = []
+const noHeaders: JobMessage['headers'] = []
 
 /** Errors: `invalid-argument`, `request-too-large`. */
-export function checkedJob(queue: Queue, call: string, data: unknown, fields: Partial<JobFields>): CheckedJob {
+export function checkedJob(
+  queue: Queue,
+  call: string,
+  data: unknown,
+  fields: Partial<JobFields>,
+): CheckedJob {
   const { id, key = '', priority = 'normal', delayMs = 0, keepMs, attempts = 0, replace = false } = fields
   if (replace && id === undefined) throw invalid(`${call}: replace needs an id`)
   const job = {
@@ -66,5 +71,8 @@ export function encoded({ codec }: Queue, call: string, data: unknown, bytesMax:
 /** Returns the job with the context of the span that adds it. */
 export function traced(job: JobMessage, sending: Sending | undefined): JobMessage {
   if (sending === undefined) return job
-  return { ...job, headers: sending.headersWith().flatMap(({ key, value }) => (value ? { name: key, value } : [])) }
+  return {
+    ...job,
+    headers: sending.headersWith().flatMap(({ key, value }) => (value ? { name: key, value } : [])),
+  }
 }

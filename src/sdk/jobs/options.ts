@@ -53,14 +53,27 @@ export const childFields: Readers<Omit<JobFields, 'id' | 'replace'>> = {
   backoffMs: optional(duration),
   backoffMsMax: optional(duration),
 }
-export const jobFields: Readers<JobFields> = { id: optional(shortText), replace: booleanValue, ...childFields }
+export const jobFields: Readers<JobFields> = {
+  id: optional(shortText),
+  replace: booleanValue,
+  ...childFields,
+}
 
 /** Returns the options of `work` with their defaults. */
-export function readWork(options: unknown): Pick<WorkOptions<unknown>, 'timeoutMs' | 'retryIf' | 'onError'> & {
+export function readWork(options: unknown): Pick<
+  WorkOptions<unknown>,
+  'timeoutMs' | 'retryIf' | 'onError'
+> & {
   readonly concurrency: number
   readonly retries: RetryRules
 } {
-  const { attempts, interruptions, backoffMs = 1_000, backoffMsMax = Math.max(backoffMs, hourMs), ...others } = readFields('work', options, {
+  const {
+    attempts,
+    interruptions,
+    backoffMs = 1_000,
+    backoffMsMax = Math.max(backoffMs, hourMs),
+    ...others
+  } = readFields('work', options, {
     concurrency: count(1, jobLimits.slots),
     attempts: count(5, Number.POSITIVE_INFINITY),
     interruptions: count(6, Number.POSITIVE_INFINITY),
@@ -132,8 +145,13 @@ export function readSchedule(
   return { rules, signal }
 }
 
-function timingOf({ cron, timeZone, everyMs }: ScheduleOptions): Pick<JobSchedule, 'cron' | 'timeZone' | 'everyMs'> {
-  if (cron !== undefined && everyMs === undefined) return { cron: cron.trim(), timeZone: timeZone ?? 'UTC', everyMs: 0 }
+function timingOf({
+  cron,
+  timeZone,
+  everyMs,
+}: ScheduleOptions): Pick<JobSchedule, 'cron' | 'timeZone' | 'everyMs'> {
+  if (cron !== undefined && everyMs === undefined)
+    return { cron: cron.trim(), timeZone: timeZone ?? 'UTC', everyMs: 0 }
   if (cron !== undefined || everyMs === undefined) throw invalid('schedule needs either cron or everyMs')
   if (timeZone !== undefined) throw invalid('schedule: timeZone applies only to cron')
   return { cron: '', timeZone: '', everyMs }
@@ -145,12 +163,17 @@ export function readRateLimit(given: unknown, name: string): RateLimit | undefin
 }
 
 export function readKeyLimits(given: unknown): KeyLimits {
-  const { inOrder, concurrency = 0, rateLimit } = readFields('setKeyLimits', given, {
+  const {
+    inOrder,
+    concurrency = 0,
+    rateLimit,
+  } = readFields('setKeyLimits', given, {
     inOrder: booleanValue,
     concurrency: optional(within(1, 1e9)),
     rateLimit: readRateLimit,
   })
-  if (inOrder && concurrency > 1) throw invalid('setKeyLimits: jobs that run in order have a concurrency of 1')
+  if (inOrder && concurrency > 1)
+    throw invalid('setKeyLimits: jobs that run in order have a concurrency of 1')
   return { inOrder, concurrency, rate: rateLimit }
 }
 
@@ -161,6 +184,12 @@ export function shortText(given: unknown, name: string): string {
     throw invalid(`${name} has half of a surrogate pair`)
   const found = typeof given === 'string' && given !== '' ? `one of ${given.length}` : describe(given)
   throw invalid(`${name} must be a string of 1 to ${textLengthMax} characters, not ${found}`)
+}
+
+/** The id of a recurring job has the names of its queue and its schedule, so it can be longer than one that a caller chooses. */
+export function readId(id: unknown, call: string): string {
+  const isLong = typeof id === 'string' && id.length > textLengthMax && id.length <= 2 * textLengthMax + 16
+  return isLong && id.includes('.jobs/') && id.isWellFormed() ? id : shortText(id, `${call}: the id`)
 }
 
 export function callable<Callable>(given: unknown, name: string): Callable {

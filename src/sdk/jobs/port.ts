@@ -1,7 +1,20 @@
 import type {
-  DescribeQueuesRequest, DescribeQueuesResponse, GetJobRequest, GetJobResponse, InspectJobRequest, InspectJobResponse,
-  JobChildrenRequest, JobChildrenResponse, JobOperation, JobResult, ListJobsRequest, ListJobsResponse, WatchJobsRequest,
-  WatchJobsResponse, WorkRequest, WorkResponse,
+  DescribeQueuesRequest,
+  DescribeQueuesResponse,
+  GetJobRequest,
+  GetJobResponse,
+  InspectJobRequest,
+  InspectJobResponse,
+  JobChildrenRequest,
+  JobChildrenResponse,
+  JobOperation,
+  JobResult,
+  ListJobsRequest,
+  ListJobsResponse,
+  WatchJobsRequest,
+  WatchJobsResponse,
+  WorkRequest,
+  WorkResponse,
 } from '../../etcd/codec/index.ts'
 import type { LeaseId } from '../../base/util/index.ts'
 import type { Lease, TransactionInput } from '../api/index.ts'
@@ -30,10 +43,22 @@ export interface StreamHandlers<Response> {
 /** The service quorate.Jobs: over gRPC for a client, and directly for an embedded node. */
 export interface JobPort {
   /** The request has a number in a session, so it may be repeated. */
-  write(operations: readonly JobOperation[], session: { readonly id: LeaseId; readonly request: number }, wait: PortWait): Promise<readonly JobResult[]>
+  write(
+    operations: readonly JobOperation[],
+    session: { readonly id: LeaseId; readonly request: number },
+    wait: PortWait,
+  ): Promise<readonly JobResult[]>
   /** Changes jobs, keys and topics together. */
-  transact(operations: readonly JobOperation[], input: TransactionInput, signal: AbortSignal): Promise<readonly JobResult[]>
-  read<Name extends keyof JobReadCalls>(name: Name, request: JobReadCalls[Name][0], wait: PortWait): Promise<JobReadCalls[Name][1]>
+  transact(
+    operations: readonly JobOperation[],
+    input: TransactionInput,
+    signal: AbortSignal,
+  ): Promise<readonly JobResult[]>
+  read<Name extends keyof JobReadCalls>(
+    name: Name,
+    request: JobReadCalls[Name][0],
+    wait: PortWait,
+  ): Promise<JobReadCalls[Name][1]>
   work(request: WorkRequest, handlers: StreamHandlers<WorkResponse>): { close(): void }
   watch(handlers: StreamHandlers<WatchJobsResponse>): { send(request: WatchJobsRequest): void; close(): void }
 }

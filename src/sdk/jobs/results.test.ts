@@ -1,6 +1,6 @@
 // Results, progress and changes of a job that waits, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
-import { forever, none, quiet, story } from '../../../test/support/kafka/job-story.ts'
+import { forever, none, quiet, story } from '../../../test/support/jobs/job-story.ts'
 import type { JobStatus } from './index.ts'
 
 story('another program sees the progress of a job, and gets its result', async (s) => {
@@ -36,9 +36,8 @@ story('a handler that reports all the time writes its progress ten times a secon
     for (let step = 1; step <= 1_000; step++) await program.sleep(2).then(() => job.progress(step))
   })
   await s.complete(s.adder.jobs.add('long', { id: 'a' }))
-  await s.untilCounts(none)
-  const key = await s.complete(program.keys.runTransaction((keys) => keys.get('mail.jobs/ids/"a"')))
-  assert.ok(key !== undefined && key.version > 10 && key.version < 30, `${key?.version} writes`)
+  const { length } = await s.complete(Array.fromAsync(s.adder.jobs.watch('a')))
+  assert.ok(length > 10 && length < 30, `${length} writes`)
   assert.equal((await s.complete(s.adder.jobs.get('a')))?.progress, 1_000)
 })
 
@@ -82,46 +81,59 @@ story('a job without a result says why', async (s) => {
   assert.equal('result' in ((await s.complete(jobs.get('dropped'))) ?? {}), false)
 })
 
-story('a question about a job that has no status gets an error, and one about no job does not', async (s) => {
+story('a job without an id has a status until it is over', async (s) => {
   const { jobs } = s.adder
-  const ids: string[] = []
-  await s.worker('w', ({ id }) => ids.push(id))
-  await s.add(['plain'])
-  await s.complete(s.adder.topic<string>(jobs.topic).publish('record'))
-  await s.complete(jobs.schedule('tick', 'recurring', { everyMs: 10_000 }))
-  await s.cluster.until(() => ids.length === 3, 'each kind has run')
-  for (const id of ids)
-    for (const call of [
-      () => jobs.get(id),
-      () => jobs.cancel(id),
-      () => jobs.postpone(id, 1),
-      () => jobs.result(id),
-    ])
-      await assert.rejects(s.complete<unknown>(call()), { code: 'job-not-found', message: /has no status/ })
-  const hash = 'd41d8cd98f00b204e9800998ecf8427e'
-  assert.deepEqual(
-    [await s.complete(jobs.get(hash)), await s.complete(jobs.cancel(hash))],
-    [undefined, false],
-  )
+  const [plain = '', other = ''] = (await s.add(['plain', 'other'], 5_000)).map(({ id }) => id)
+  assert.deepEqual([await s.stateOf(plain), await s.complete(jobs.cancel(other))], ['delayed', true])
+  await s.worker('w', () => s.cluster.scheduler.wait(1_000))
+  await s.untilState(plain, 'running')
+  await s.untilState(plain, undefined)
+  assert.deepEqual([await s.stateOf(other), await s.complete(jobs.cancel(plain))], [undefined, false])
+  await assert.rejects(s.complete(jobs.result(plain)), { code: 'job-not-found' })
 })
 
-story('a waiting job can be replaced, but not one that runs or has finished', async (s) => {
-  const { jobs } = s.adder
-  const ran: string[] = []
-  const { promise: held, resolve } = Promise.withResolvers<void>()
-  await s.worker('w', ({ data }) => ran.push(data) && held)
-  const replace = async (data: string, delayMs: number): Promise<boolean> =>
-    (await s.complete(jobs.add(data, { id: 'a', delayMs, replace: true }))).isNew
-  assert.deepEqual([await replace('first', 3_000), await replace('second', 9_000)], [true, true])
-  await s.cluster.pass(5_000)
-  assert.deepEqual([ran, await replace('third', 0)], [[], true])
-  await s.cluster.until(() => ran.length > 0, 'the job runs')
-  assert.equal(await replace('while it runs', 0), false)
-  resolve()
-  await s.untilCounts(none)
-  assert.deepEqual([ran, await replace('too late', 0)], [['third'], false])
-  await assert.rejects(jobs.add('data', { replace: true }), /replace needs an id/)
-})
+story(
+  'the newest replacement always runs: of a job that waits, runs, has failed or has finished',
+  async (s) => {
+    const { jobs } = s.adder
+    const ran: string[] = []
+    let held = Promise.withResolvers<void>()
+    await s.worker('w', ({ data }) => ran.push(data) && held.promise, { ...quiet, concurrency: 5 })
+    const replace = async (data: string, delayMs = 0): Promise<void> =>
+      assert.equal((await s.complete(jobs.add(data, { id: 'a', delayMs, replace: true }))).isNew, true)
+    const runs = async (...expected: string[]): Promise<void> => {
+      await s.cluster.pass(5_000)
+      assert.deepEqual(ran.splice(0), expected)
+    }
+    const end = (how: 'resolve' | 'reject'): void => {
+      held[how]()
+      held = Promise.withResolvers()
+    }
+    await replace('first', 3_000)
+    await replace('second', 9_000)
+    await runs()
+    await replace('third')
+    await runs('third')
+    await replace('during the run')
+    await replace('newest')
+    await runs()
+    const states = Array.fromAsync(jobs.watch('a'), ({ state }) => state)
+    end('resolve')
+    await runs('newest')
+    await replace('instead of a retry')
+    end('reject')
+    await runs('instead of a retry')
+    end('resolve')
+    assert.deepEqual(
+      (await s.complete(states)).filter((state) => state === 'finished'),
+      ['finished'],
+    )
+    await s.cluster.pass(60_000)
+    await replace('a minute later')
+    await runs('a minute later')
+    await assert.rejects(jobs.add('data', { replace: true }), /replace needs an id/)
+  },
+)
 
 story('a postponed job starts at its new time, and never before its old one', async (s) => {
   const { jobs, link } = s.adder
@@ -144,30 +156,31 @@ story('a postponed job starts at its new time, and never before its old one', as
 })
 
 story(
-  'a job with an id takes three transactions, and a wrong guess of its status does no harm',
+  'a wait for a result survives its stream and its node, and keeps its time limit without them',
   async (s) => {
-    const ran: string[] = []
-    const { program } = await s.worker('w', ({ id }) => ran.push(id))
-    await s.complete(s.adder.jobs.create())
-    await s.cluster.pass(1_000)
-    program.keys.transactionCount = 0
-    await s.complete(s.adder.jobs.add('data', { id: 'a' }))
-    await s.untilCounts(none)
-    assert.deepEqual([s.adder.keys.transactionCount, program.keys.transactionCount], [1, 2])
-
-    const forged = JSON.stringify({
-      format: 1,
-      token: 't',
-      keepMs: 1_000,
-      state: 'waiting',
-      attempts: 0,
-      timeMs: 1,
-    })
-    for (const status of [forged, 'nonsense']) {
-      const headers = { 'job.id': 'forged', 'job.token': 't', 'job.status': status }
-      await s.complete(s.adder.topic<string>('mail.jobs').publish('data', { headers }))
-    }
-    await s.untilCounts(none)
-    assert.deepEqual(ran, ['a'])
+    const jobs = s.adder.withResults<string>()
+    await s.complete(jobs.add('export', { id: 'a' }))
+    const result = jobs.result('a')
+    await s.cluster.pass(100)
+    s.adder.line.cut()
+    await s.cluster.pass(100)
+    s.cluster.crash(s.cluster.node(0))
+    const startMs = s.nowMs
+    await assert.rejects(s.complete(jobs.result('a', { waitMs: 500 })), { code: 'timeout' })
+    assert.ok(s.nowMs - startMs < 6_000)
+    await s.cluster.startAll()
+    await s.complete(jobs.work(() => 'done'))
+    assert.equal(await s.complete(result), 'done')
+    assert.equal(await s.complete(jobs.result('a', { waitMs: 0 })), 'done')
   },
 )
+
+story('the stream of statuses closes when nobody has waited for a while', async (s) => {
+  const { jobs, line } = s.adder
+  await s.complete(jobs.add('export', { id: 'a' }))
+  const waits = [1, 2, 3].map(() => assert.rejects(jobs.result('a', { waitMs: 1_000 }), { code: 'timeout' }))
+  await s.complete(Promise.all(waits))
+  assert.equal(line.streams.size, 1)
+  await s.cluster.pass(11_000)
+  assert.equal(line.streams.size, 0)
+})

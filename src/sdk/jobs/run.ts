@@ -74,7 +74,10 @@ export class Run implements StepHost {
     try {
       job = this.#jobOf(this.queue.codec.decode(copyBytes(this.message.data)))
     } catch (error) {
-      return this.#failure(error, { error: `its data cannot be decoded: ${textOf(error)}`, isPermanent: true })
+      return this.#failure(error, {
+        error: `its data cannot be decoded: ${textOf(error)}`,
+        isPermanent: true,
+      })
     }
     const ending = await (isTraced() ? this.#handleTraced(job) : this.#handle(job))
     this.#isOver = true
@@ -85,7 +88,8 @@ export class Run implements StepHost {
 
   /** The job is cancelled. A run that has finished its job is told the same, because it is over too. */
   cancel(): void {
-    if (!this.#isCommitted && this.#committing === undefined) this.#abort(new QuorateError('cancelled', 'the job was cancelled'))
+    if (this.#committing !== undefined) void this.#committing.then(() => this.cancel())
+    else if (!this.#isCommitted) this.#abort(new QuorateError('cancelled', 'the job was cancelled'))
   }
 
   lose(reason: QuorateError): void {
@@ -140,10 +144,12 @@ export class Run implements StepHost {
       },
       retryAfter: (delayMs: number): Error => new RetryRequest(delay(delayMs, 'retryAfter: the time')),
       step: (name: string, work: () => unknown) => steps().step(name, work),
-      commitStep: (name: string, work: (keys: TransactionKeys) => Promise<unknown>) => steps().commitStep(name, work),
+      commitStep: (name: string, work: (keys: TransactionKeys) => Promise<unknown>) =>
+        steps().commitStep(name, work),
       sleep: (name: string, delayMs: number) => steps().sleep(name, delayMs),
       waitForEvent: (name: string, options: unknown) => steps().waitForEvent(name, options),
-      children: (name: string, queue: object, jobs: unknown, options: unknown) => steps().children(name, queue, jobs, options),
+      children: (name: string, queue: object, jobs: unknown, options: unknown) =>
+        steps().children(name, queue, jobs, options),
     }
     if (key !== '') Object.assign(job, { key })
     if (scheduledMs > 0) Object.assign(job, { scheduledMs })
@@ -165,7 +171,10 @@ export class Run implements StepHost {
       if (this.#committing !== undefined) await this.#committing
       return result
     }
-    handle().then((result) => settle({ result }), (error: unknown) => settle({ error }))
+    handle().then(
+      (result) => settle({ result }),
+      (error: unknown) => settle({ error }),
+    )
     return this.#ending.promise
   }
 
@@ -177,7 +186,9 @@ export class Run implements StepHost {
       work: () => this.#handle(job),
       errorIn(ending) {
         if (ending === 'abandoned') return job.signal.reason
-        return 'error' in ending && !(ending.error instanceof RetryRequest) ? (ending.error ?? 'thrown') : undefined
+        return 'error' in ending && !(ending.error instanceof RetryRequest)
+          ? (ending.error ?? 'thrown')
+          : undefined
       },
     })
   }
@@ -194,7 +205,9 @@ export class Run implements StepHost {
     if (isThrown && !(ending.error instanceof RetryRequest)) this.#settings.report(ending.error, job)
     if (ending === 'abandoned' || this.#isCommitted) return { kind: 'release', release: run }
     if ('waits' in ending) return { kind: 'suspend', suspend: { run, waits: ending.waits } }
-    if ('error' in ending) return this.#isLost ? undefined : this.#afterError(ending.error, job)
+    // The server may still know the lock, but a handler whose signal has aborted may have returned without doing its work.
+    if (this.#isLost) return undefined
+    if ('error' in ending) return this.#afterError(ending.error, job)
     try {
       return this.#finish(ending.result)
     } catch (error) {
@@ -204,23 +217,35 @@ export class Run implements StepHost {
   }
 
   #afterError(error: unknown, job: RunningJob<unknown>): JobOperation {
-    if (error instanceof RetryRequest) return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
+    if (error instanceof RetryRequest)
+      return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
     // The job is not to blame if others kept changing the keys of its commit.
     if (error !== undefined && error === this.#conflict) return this.#failure(error, { keepsAttempt: true })
     const failure = this.#steps?.failure
-    if (failure !== undefined && failure.error === error) return this.#failure(error, { isPermanent: true, step: failure.step })
+    if (failure !== undefined && failure.error === error)
+      return this.#failure(error, { isPermanent: true, step: failure.step })
     const { guarded, retryIf } = this.#settings
     return this.#failure(error, { isPermanent: guarded('retryIf', () => retryIf?.(error, job)) === false })
   }
 
-  /** Returns the report of an error. */
+  /** Returns what to report instead of an outcome that the server has refused. */
   failure(error: unknown): JobOperation {
     return this.#failure(error, { isPermanent: true })
   }
 
   #failure(thrown: unknown, fields: Partial<FailRun>): JobOperation {
-    const { error = textOf(thrown), stack = stackOf(thrown), isPermanent = false, keepsAttempt = false, delayMs, step = '' } = fields
-    const texts = { error: shortened(error, jobLimits.errorLength), stack: shortened(stack, jobLimits.stackLength) }
+    const {
+      error = textOf(thrown),
+      stack = stackOf(thrown),
+      isPermanent = false,
+      keepsAttempt = false,
+      delayMs,
+      step = '',
+    } = fields
+    const texts = {
+      error: shortened(error, jobLimits.errorLength),
+      stack: shortened(stack, jobLimits.stackLength),
+    }
     return { kind: 'fail', fail: { run: this.#id, ...texts, isPermanent, keepsAttempt, delayMs, step } }
   }
 
@@ -251,18 +276,27 @@ export class Run implements StepHost {
     const value = this.#unsentProgress
     if (value === undefined) return undefined
     this.#unsentProgress = undefined
-    return this.queue.client.writer.write({ kind: 'progress', progress: { run: this.#id, value } }).catch(() => undefined)
+    return this.queue.client.writer
+      .write({ kind: 'progress', progress: { run: this.#id, value } })
+      .catch(() => undefined)
   }
 
   // ---- transactions -----------------------------------------------------------------------------------------------
 
   requireLock(): void {
-    if (this.#isCommitted) throw new QuorateError('cancelled', `nothing was changed, because job ${this.message.id} is finished`)
+    if (this.#isCommitted)
+      throw new QuorateError('cancelled', `nothing was changed, because job ${this.message.id} is finished`)
     if (this.#isOver || this.#isLost)
-      throw new QuorateError('job-lock-lost', `nothing was changed, because this run of job ${this.message.id} is over`)
+      throw new QuorateError(
+        'job-lock-lost',
+        `nothing was changed, because this run of job ${this.message.id} is over`,
+      )
   }
 
-  async transact<Result>(work: (keys: TransactionKeys) => Promise<Result>, operationOf: (result: Result) => JobOperation): Promise<Result> {
+  async transact<Result>(
+    work: (keys: TransactionKeys) => Promise<Result>,
+    operationOf: (result: Result) => JobOperation,
+  ): Promise<Result> {
     const { client } = this.queue
     try {
       return await client.keys.runTransaction(async (keys) => {

@@ -1,13 +1,26 @@
 // The messages of quorate.Jobs as programs see them.
 import { copyBytes, QuorateError } from '../../base/util/index.ts'
 import {
-  type JobSchedule, jobPriority, jobState, type ListedJob as ListedMessage, type QueueInfo, type JobStatus as StatusMessage,
+  type JobSchedule,
+  jobPriority,
+  jobState,
+  type ListedJob as ListedMessage,
+  type QueueInfo,
+  type JobStatus as StatusMessage,
 } from '../../etcd/codec/index.ts'
 import type { Codec } from '../topics/index.ts'
-import type { DeadLetter, JobPriority, JobState, JobStatus, ListedJob, QueueSettings, Schedule } from './contract.ts'
+import type {
+  DeadLetter,
+  JobPriority,
+  JobState,
+  JobStatus,
+  ListedJob,
+  QueueSettings,
+  Schedule,
+} from './contract.ts'
 
 /** By their numbers on the wire. */
-export const stateNames = Object.keys(jobState) as readonly JobState[]
+export const stateNames = Object.keys(jobState) as [JobState, ...JobState[]]
 const priorityNames = Object.keys(jobPriority) as readonly JobPriority[]
 
 /** The empty text stands for no value. */
@@ -15,7 +28,18 @@ export function parsed(json: string | undefined): unknown {
   return json ? JSON.parse(json) : undefined
 }
 
-export function statusOf({ id, state, attempts, error, dueMs, timeMs, priority, key, progress, result }: StatusMessage): JobStatus {
+export function statusOf({
+  id,
+  state,
+  attempts,
+  error,
+  dueMs,
+  timeMs,
+  priority,
+  key,
+  progress,
+  result,
+}: StatusMessage): JobStatus {
   const waitsForTime = state === jobState.delayed || state === jobState.sleeping
   return {
     id,
@@ -32,7 +56,10 @@ export function statusOf({ id, state, attempts, error, dueMs, timeMs, priority, 
 }
 
 /** Errors: `job-failed`; `invalid-argument` if its worker has not kept the result. */
-export function resultOf(job: Pick<StatusMessage, 'id' | 'state' | 'error' | 'result'>, isRequired = true): unknown {
+export function resultOf(
+  job: Pick<StatusMessage, 'id' | 'state' | 'error' | 'result'>,
+  isRequired = true,
+): unknown {
   const { id, state, error, result } = job
   if (state === jobState.cancelled) throw new QuorateError('job-failed', `job ${id} was cancelled`)
   if (state === jobState.dead) throw new QuorateError('job-failed', `job ${id} is a dead letter: ${error}`)
@@ -54,7 +81,8 @@ export function listedOf(codec: Codec<unknown>, listed: ListedMessage): ListedJo
   const status = listed.status as StatusMessage
   const { id, attempts, dueMs } = status
   const priority = priorityNames[status.priority] as JobPriority
-  const data = listed.dataSize < 0 ? { data: undefined, bytes: new Uint8Array() } : decoded(codec, listed.data)
+  const data =
+    listed.dataSize < 0 ? { data: undefined, bytes: new Uint8Array() } : decoded(codec, listed.data)
   return { id, ...data, priority, attempts, dueMs, status: statusOf(status) }
 }
 
@@ -85,5 +113,10 @@ export function settingsOf(queue: QueueInfo | undefined): QueueSettings {
     ...(keys?.concurrency && { concurrency: keys.concurrency }),
     ...(keys?.rate && { rateLimit: keys.rate }),
   }
-  return { isPaused, rateLimit: rate, ...(concurrency && { concurrency }), ...(Object.keys(keyLimits).length > 0 && { keyLimits }) }
+  return {
+    isPaused,
+    rateLimit: rate,
+    ...(concurrency && { concurrency }),
+    ...(Object.keys(keyLimits).length > 0 && { keyLimits }),
+  }
 }

@@ -1,6 +1,12 @@
 import { backoffMs, randomUnit, type Timer } from '../../base/io/index.ts'
 import { type ErrorCode, QuorateError } from '../../base/util/index.ts'
-import { type JobChange, type JobName, type JobStatus, type JobWatch, jobState } from '../../etcd/codec/index.ts'
+import {
+  type JobChange,
+  type JobName,
+  type JobStatus,
+  type JobWatch,
+  jobState,
+} from '../../etcd/codec/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
 import { isPassing, retries } from './failures.ts'
 import type { JobPort } from './port.ts'
@@ -81,9 +87,13 @@ export class StatusStream {
       remove = []
     }
     for (let at = 0; at < Math.max(add.length, remove.length); at += watchesPerRequest)
-      this.#stream.send({ add: add.slice(at, at + watchesPerRequest), remove: remove.slice(at, at + watchesPerRequest) })
+      this.#stream.send({
+        add: add.slice(at, at + watchesPerRequest),
+        remove: remove.slice(at, at + watchesPerRequest),
+      })
     this.#timer?.cancel()
-    this.#timer = this.#watches.size === 0 ? this.#link.time.startTimer(lingerMs, () => this.#close()) : undefined
+    this.#timer =
+      this.#watches.size === 0 ? this.#link.time.startTimer(lingerMs, () => this.#close()) : undefined
   }
 
   #received(changes: readonly JobChange[]): void {

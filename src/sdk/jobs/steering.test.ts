@@ -1,8 +1,6 @@
 // Priorities, the limit on concurrency, draining and schedules that skip, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
-import { forever, none, quiet, type Story, story } from '../../../test/support/kafka/job-story.ts'
-import { QuorateError } from '../../base/util/index.ts'
-import { deleteTopic } from '../../kafka/client/index.ts'
+import { forever, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
 import type { JobPriority, RunningJob } from './index.ts'
 
 function add(s: Story<string>, priority: JobPriority, count: number, delayMs = 0): Promise<unknown> {
@@ -31,7 +29,7 @@ story('a worker takes no job while one of a higher priority waits', async (s) =>
   )
 })
 
-story('an idle worker learns of a new priority, and starts a job of any within a moment', async (s) => {
+story('an idle worker starts a job of any priority within a moment', async (s) => {
   for (const concurrency of [1, 5]) {
     let startMs = 0
     const { worker } = await s.worker(`w${concurrency}`, () => (startMs = s.nowMs), { concurrency })
@@ -40,38 +38,28 @@ story('an idle worker learns of a new priority, and starts a job of any within a
       const addedMs = s.nowMs
       await add(s, priority, 1)
       await s.cluster.until(() => startMs > addedMs, 'the job starts')
-      assert.ok(startMs - addedMs < (concurrency === 1 ? 700 : 50), `${priority}: ${startMs - addedMs} ms`)
+      assert.ok(startMs - addedMs < 50, `${priority}: ${startMs - addedMs} ms`)
     }
     await s.complete(worker.stop())
   }
 })
 
-story(
-  'a job keeps its priority through a delay, a retry and a dead letter, and outlives its topic',
-  async (s) => {
-    const { jobs } = s.adder
-    const priorityOf = async (state: 'waiting' | 'delayed') =>
-      (await s.complete(jobs.list(state))).jobs[0]?.priority
-    const { worker } = await s.worker('w', () => assert.fail('broken'), {
-      ...quiet,
-      attempts: 2,
-      backoffMs: 5_000,
-    })
-    await add(s, 'high', 1, 1_000)
-    await s.cluster.pass(3_000)
-    assert.equal(await priorityOf('delayed'), 'high')
-    await s.untilCounts({ ...none, dead: 1 })
-    await s.complete(worker.stop().then(() => jobs.retryDeadLetters()))
-    assert.equal(await priorityOf('waiting'), 'high')
-
-    await add(s, 'low', 1, 2_000)
-    await s.complete(s.adder.link.client().then((client) => deleteTopic(client, 'mail.jobs.low')))
-    const ran: string[] = []
-    await s.worker('next', ({ data }) => ran.push(data), quiet)
-    await s.untilCounts(none)
-    assert.deepEqual(ran, ['high', 'low'])
-  },
-)
+story('a job keeps its priority through a delay, a retry and a dead letter', async (s) => {
+  const { jobs } = s.adder
+  const priorityOf = async (state: 'waiting' | 'delayed') =>
+    (await s.complete(jobs.list(state))).jobs[0]?.priority
+  const { worker } = await s.worker('w', () => assert.fail('broken'), {
+    ...quiet,
+    attempts: 2,
+    backoffMs: 5_000,
+  })
+  await add(s, 'high', 1, 1_000)
+  await s.cluster.pass(3_000)
+  assert.equal(await priorityOf('delayed'), 'high')
+  await s.untilCounts({ ...none, dead: 1 })
+  await s.complete(worker.stop().then(() => jobs.retryDeadLetters()))
+  assert.equal(await priorityOf('waiting'), 'high')
+})
 
 story(
   'all workers together keep a limit on concurrency, while they come, stop, die and are cut off',
@@ -112,15 +100,14 @@ story(
     b.program.machine.kill()
     await settlesAt(4, 31_000)
     await start('e')
-    c.program.keys.refusal = new QuorateError('connect-failed', 'the keys are out of reach')
+    s.cluster.network.partition([c.program.machine.name], ['n1'], 'both')
     await settlesAt(4, 35_000)
     assert.deepEqual(new Set(running.values()), new Set(['d', 'e']))
-    c.program.keys.refusal = undefined
+    s.cluster.network.heal()
     await s.complete(jobs.setConcurrency(2))
     await settlesAt(2, 3_000, 4)
     await s.complete(jobs.setConcurrency(undefined))
     await settlesAt(9, 0)
-    assert.equal(await s.complete(s.adder.keys.count('mail.jobs/control/seats/')), 0)
   },
 )
 
@@ -165,7 +152,7 @@ story(
     await s.complete(jobs.addAll(['kept', 'cancelled'].map((id) => ({ id, data: id }))))
     await s.complete(jobs.add('delayed', { id: 'delayed', delayMs: 3_600_000 }))
     await s.complete(jobs.cancel('cancelled'))
-    const waiter = assert.rejects(jobs.result('kept'), { code: 'job-not-found', message: /was deleted/ })
+    const waiter = assert.rejects(jobs.result('kept'), { code: 'job-not-found', message: /is gone/ })
     await s.cluster.pass(100)
     assert.equal(await s.complete(jobs.drain()), 1_206)
     assert.deepEqual(await s.complete(jobs.counts()), { ...none, pending: 1, delayed: 8 })
@@ -179,6 +166,18 @@ story(
     assert.deepEqual(ran, ['running'])
   },
 )
+
+story('a worker that stops holds only as much of the limit on concurrency as it still runs', async (s) => {
+  await s.complete(s.adder.jobs.setConcurrency(10))
+  await s.add(['long'])
+  const old = await s.worker('old', () => forever, { concurrency: 10 })
+  void old.worker.stop({ timeoutMs: 3_600_000 })
+  let runCount = 0
+  await s.worker('new', () => ++runCount && forever, { concurrency: 10 })
+  await add(s, 'normal', 20)
+  await s.cluster.pass(1_000)
+  assert.equal(runCount, 9)
+})
 
 story(
   'a drain keeps a job that was postponed after it became due, unless it takes the delayed ones',

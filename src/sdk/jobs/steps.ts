@@ -1,6 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { type JobChild, type JobOperation, type JobRun, type JobStep, type JobWait, stepKind } from '../../etcd/codec/index.ts'
+import {
+  type JobChild,
+  type JobOperation,
+  type JobRun,
+  type JobStep,
+  type JobWait,
+  stepKind,
+} from '../../etcd/codec/index.ts'
 import { growthOfJob, jobLimits } from '../../etcd/jobs/index.ts'
 import { booleanValue, invalid, optional, readFields } from '../arguments/index.ts'
 import { traceSend } from '../tracing/index.ts'
@@ -22,9 +29,20 @@ export interface StepHost {
   /** Throws if the run is over, or its job is. */
   requireLock(): void
   /** Runs `work` as a transaction that also has the operation for its result. */
-  transact<Result>(work: (keys: TransactionKeys) => Promise<Result>, operationOf: (result: Result) => JobOperation): Promise<Result>
+  transact<Result>(
+    work: (keys: TransactionKeys) => Promise<Result>,
+    operationOf: (result: Result) => JobOperation,
+  ): Promise<Result>
   /** Ends the run. The job sleeps until one of these is done, and its handler then runs again from its start. */
   suspend(waits: readonly JobWait[]): void
+}
+
+/** A recorded step that the handler has asked for. */
+interface Replay {
+  readonly step: JobStep
+  /** Resolves when the outcomes of its children have arrived, or cannot be read. */
+  readonly loading: Promise<unknown> | undefined
+  resolve(): void
 }
 
 /**
@@ -38,7 +56,7 @@ export class Steps {
   readonly #recorded: ReadonlyMap<string, JobStep>
   readonly #usedNames = new Set<string>()
   readonly #waits: JobWait[] = []
-  #replayed: { readonly step: JobStep; readonly resolve: () => void }[] = []
+  #replayed: Replay[] = []
   #runningCount = 0
 
   constructor(host: StepHost) {
@@ -61,13 +79,20 @@ export class Steps {
     callable(work, 'commitStep: the function')
     const recorded = this.#claim('commitStep', name, stepKind.value)
     if (recorded !== undefined) return await this.#replay(recorded)
-    const recordOf = async (keys: TransactionKeys) => this.#recordOf(name, await insideStep.run(this, work, keys))
-    const { value } = await this.#during(() => this.#host.transact(recordOf, (step) => ({ kind: 'step', step })))
+    const recordOf = async (keys: TransactionKeys) =>
+      this.#recordOf(name, await insideStep.run(this, work, keys))
+    const { value } = await this.#during(() =>
+      this.#host.transact(recordOf, (step) => ({ kind: 'step', step })),
+    )
     return parsed(value)
   }
 
   #recordOf(name: string, value: unknown): Extract<JobOperation, { kind: 'step' }>['step'] {
-    return { run: this.#host.message.run, name, value: jsonOf(value, `the value of the step ${name}`, jobLimits.valueBytes) }
+    return {
+      run: this.#host.message.run,
+      name,
+      value: jsonOf(value, `the value of the step ${name}`, jobLimits.valueBytes),
+    }
   }
 
   async sleep(name: string, givenMs: number): Promise<void> {
@@ -80,7 +105,9 @@ export class Steps {
     const { timeoutMs } = readFields('waitForEvent', options, { timeoutMs: optional(timeout) })
     const recorded = this.#claim('waitForEvent', name, stepKind.event)
     const delayMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : timeoutMs && Math.ceil(timeoutMs)
-    return await (recorded?.isDone ? this.#replay(recorded) : this.#wait({ name, kind: stepKind.event, delayMs }))
+    return await (recorded?.isDone
+      ? this.#replay(recorded)
+      : this.#wait({ name, kind: stepKind.event, delayMs }))
   }
 
   async children(name: string, given: object, jobs: unknown, options: unknown): Promise<unknown[]> {
@@ -94,10 +121,19 @@ export class Steps {
       await this.#during(() => this.#addChildren(name, queue, checked, recorded?.added ?? 0))
       if (checked.length === 0) return []
     }
-    if (recorded?.isDone !== true) return await this.#wait({ name, kind: stepKind.children, delayMs: undefined })
-    const children = await this.#during(() => this.#readChildren(recorded))
+    if (recorded?.isDone !== true)
+      return await this.#wait({ name, kind: stepKind.children, delayMs: undefined })
+    let children: JobChild[] | undefined
+    const reading = this.#during(async () => {
+      children = await this.#readChildren(recorded)
+    })
+    await this.#replay(recorded, Promise.allSettled([reading]))
+    // One more `await` on the way to the result would let a later step win a race.
+    if (children === undefined) await reading
     try {
-      return children.map((child) => (settled ? outcomeOf(child) : resultOf(child, queue.keepsResults)))
+      return (children ?? []).map((child) =>
+        settled ? outcomeOf(child) : resultOf(child, queue.keepsResults),
+      )
     } catch (error) {
       if (isQuorateError(error)) this.failure = { error, step: name }
       throw error
@@ -105,7 +141,12 @@ export class Steps {
   }
 
   /** A run that ends in between leaves the rest to the next. */
-  #addChildren(name: string, queue: Queue, checked: readonly CheckedJob[], addedCount: number): Promise<void> {
+  #addChildren(
+    name: string,
+    queue: Queue,
+    checked: readonly CheckedJob[],
+    addedCount: number,
+  ): Promise<void> {
     const total = checked.length
     const { run } = this.#host.message
     const add: Parameters<typeof traceSend<void>>[1] = async (sending) => {
@@ -117,7 +158,10 @@ export class Steps {
           bytes += growthOfJob(job)
           return at === 0 || bytes <= childBatch.bytesMax
         })
-        await queue.client.writer.write({ kind: 'children', children: { run, name, queue: queue.name, total, first, jobs } })
+        await queue.client.writer.write({
+          kind: 'children',
+          children: { run, name, queue: queue.name, total, first, jobs },
+        })
         first += jobs.length
       } while (first < total)
     }
@@ -143,7 +187,9 @@ export class Steps {
     if (this.#usedNames.has(name)) throw invalid(`${call}: two steps of this job have the name ${name}`)
     const recorded = this.#recorded.get(name)
     if (recorded !== undefined && recorded.kind !== kind)
-      throw invalid(`${call}: this job has ${kindWords[recorded.kind]} with the name ${name}; give the new step another`)
+      throw invalid(
+        `${call}: this job has ${kindWords[recorded.kind]} with the name ${name}; give the new step another`,
+      )
     if (recorded === undefined && this.#usedNames.size >= jobLimits.steps)
       throw new QuorateError('request-too-large', `a job can have ${jobLimits.steps} steps`)
     this.#usedNames.add(name)
@@ -151,16 +197,18 @@ export class Steps {
   }
 
   /** Steps that are asked for together resolve in the order in which they were done, so a race has the same winner in each run. */
-  async #replay(step: JobStep): Promise<unknown> {
+  async #replay(step: JobStep, loading?: Promise<unknown>): Promise<unknown> {
     await new Promise<void>((resolve) => {
-      if (this.#replayed.push({ step, resolve }) > 1) return
-      queueMicrotask(() => {
-        const replayed = this.#replayed.sort((one, other) => one.step.timeMs - other.step.timeMs)
-        this.#replayed = []
-        for (const each of replayed) each.resolve()
-      })
+      if (this.#replayed.push({ step, loading, resolve }) === 1) queueMicrotask(() => void this.#endReplays())
     })
     return parsed(step.value)
+  }
+
+  async #endReplays(): Promise<void> {
+    const replayed = this.#replayed.sort((one, other) => one.step.timeMs - other.step.timeMs)
+    this.#replayed = []
+    await Promise.all(replayed.map(({ loading }) => loading))
+    for (const { resolve } of replayed) resolve()
   }
 
   async #during<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -188,5 +236,10 @@ export class Steps {
 }
 
 function outcomeOf({ id, state, result, error }: JobChild): ChildOutcome<unknown> {
-  return { id, state: stateNames[state], ...(result && { result: parsed(result) }), ...(error && { error }) } as ChildOutcome<unknown>
+  return {
+    id,
+    state: stateNames[state],
+    ...(result && { result: parsed(result) }),
+    ...(error && { error }),
+  } as ChildOutcome<unknown>
 }

@@ -1,99 +1,67 @@
 // Job queues on whole nodes, in virtual time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { Story } from '../../../test/support/kafka/job-story.ts'
+import { forever, names, none, quiet, Story, slowStory, story } from '../../../test/support/jobs/job-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { emptyBytes, messageOf, present } from '../../base/util/index.ts'
-import { findOffsets, offsetAt, ShareConsumer, setPartitionCount } from '../../kafka/client/index.ts'
+import { messageOf, present } from '../../base/util/index.ts'
 import { type Job, OpenJobs } from './index.ts'
 
 const dayMs = 86_400_000
-const forever = new Promise<never>(() => undefined)
 
-test('workers share the jobs of several leaders, run each once within their concurrency, and delete what is done', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<number>(3, 1)
-  const client = await story.complete(story.adder.link.client())
-  await story.complete(story.adder.jobs.create().then(() => setPartitionCount(client, 'mail.jobs', 6)))
-  const places = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 'mail.jobs', partition }))
-  const items = Array.from({ length: 120 }, (_, i) => i)
-  for (let i = 0; i < items.length; i += 10) await story.add(items.slice(i, i + 10))
-  await story.untilCounts({ pending: 120, delayed: 0, dead: 0 })
-  const ran: number[] = []
-  const peaks = []
-  for (const concurrency of [1, 7]) {
-    const seen = { running: 0, peak: 0 }
-    const handler = async ({ data }: { data: number }): Promise<void> => {
-      seen.peak = Math.max(seen.peak, ++seen.running)
-      await story.cluster.scheduler.wait(400)
-      seen.running--
-      ran.push(data)
+slowStory(
+  'workers at several nodes share the jobs, and run each once within their concurrency',
+  3,
+  async (s) => {
+    const items = names('job', 120)
+    await s.add(items)
+    const ran: string[] = []
+    const peaks = []
+    for (const concurrency of [1, 7]) {
+      const seen = { running: 0, peak: 0 }
+      const handler = async ({ data }: Job<string>): Promise<void> => {
+        seen.peak = Math.max(seen.peak, ++seen.running)
+        await s.cluster.scheduler.wait(400)
+        seen.running--
+        ran.push(data)
+      }
+      await s.worker(`w${concurrency}`, handler, { concurrency })
+      peaks.push(seen)
     }
-    await story.worker(`w${concurrency}`, handler, { concurrency })
-    peaks.push(seen)
-  }
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
-  assert.deepEqual(
-    ran.toSorted((left, right) => left - right),
-    items,
-  )
-  assert.deepEqual(
-    peaks.map(({ peak }) => peak),
-    [1, 7],
-  )
-  await story.cluster.pass(30_000)
-  const starts = await story.complete(findOffsets(client, places, offsetAt.start))
-  assert.equal(
-    starts.reduce((sum, start) => sum + start),
-    120,
-  )
-})
+    await s.untilCounts(none)
+    assert.deepEqual([ran.toSorted(), peaks.map(({ peak }) => peak)], [items.toSorted(), [1, 7]])
+  },
+)
 
-test('a job for tomorrow outlasts many workers and holds up no other; no job runs early or much too late', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<string>(1)
-  await story.add(
-    Array.from({ length: 3_000 }, () => 'tomorrow'),
-    dayMs,
-  )
-  for (let i = 0; i < 104; i++) {
-    const { program } = await story.worker(`brief${i}`, () => assert.fail('nothing is due'))
-    await story.cluster.pass(1_200)
-    program.machine.kill()
-  }
-  // The workers could not use up the deliveries of the first record, because they wrote it anew.
-  const client = await story.complete(story.adder.link.client())
-  const level = [{ topic: 'mail.jobs.delayed', partition: 19 }]
-  assert.deepEqual(await story.complete(findOffsets(client, level, offsetAt.start)), [1])
-
-  const lateMs = new Map<string, number>()
-  const attempts = new Set<number>()
-  let startMs = 0
-  const { program } = await story.worker(
-    'w',
-    ({ data, attempt }) => {
-      lateMs.set(data, story.nowMs - startMs - Number(data))
+story(
+  'a job for tomorrow outlasts its workers and holds up no other; no job runs early or late',
+  async (s) => {
+    await s.add(Array<string>(3_000).fill('tomorrow'), dayMs)
+    for (const name of names('brief', 10))
+      (await s.worker(name, () => assert.fail('nothing is due'))).program.machine.kill()
+    const lateMs = new Map<string, number>()
+    const attempts = new Set<number>()
+    let startMs = 0
+    const handler = ({ data, attempt }: Job<string>): void => {
+      lateMs.set(data, s.nowMs - startMs - Number(data))
       attempts.add(attempt)
-    },
-    { concurrency: 500 },
-  )
-  await story.cluster.pass(1_000)
-  startMs = story.nowMs
-  const delays = [15_900, 7_777, 4_000, 1_000, 240, 10, 0]
-  await story.complete(Promise.all(delays.map((delayMs) => story.adder.jobs.add(`${delayMs}`, { delayMs }))))
-  await story.untilCounts({ pending: 0, delayed: 3_000, dead: 0 })
-  assert.equal(lateMs.size, delays.length)
-  assert.ok(program.receivedBytes < 150_000, `${program.receivedBytes} bytes: it reads jobs that are not due`)
-  for (const [delayMs, ms] of lateMs) assert.ok(ms > -10 && ms < 250, `${delayMs}: ${ms} ms late`)
+    }
+    const { program } = await s.worker('w', handler, { concurrency: 500 })
+    await s.cluster.pass(10_000)
+    await s.complete(s.adder.jobs.resume())
+    startMs = s.nowMs
+    const delays = [15_900, 7_777, 4_000, 1_000, 240, 10, 0]
+    await s.complete(Promise.all(delays.map((delayMs) => s.adder.jobs.add(`${delayMs}`, { delayMs }))))
+    await s.untilCounts({ ...none, delayed: 3_000 })
+    assert.equal(lateMs.size, delays.length)
+    for (const [delayMs, ms] of lateMs) assert.ok(ms >= 0 && ms < 50, `${delayMs}: ${ms} ms late`)
 
-  const tomorrowMs = program.link.time.wallMs() + dayMs
-  for (const { machine } of [program, ...story.cluster.nodes]) machine.clock.setWall(tomorrowMs)
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 }, 120_000)
-  assert.deepEqual([lateMs.has('tomorrow'), [...attempts], program.warnings], [true, [1], []])
-})
+    await s.skip(dayMs)
+    await s.untilCounts(none)
+    assert.deepEqual([lateMs.has('tomorrow'), [...attempts], program.warnings], [true, [1], []])
+  },
+)
 
-test('a job that throws is retried with growing waits; dead letters can be read, retried and deleted', async (t) => {
-  if (isLeftOut(t)) return
+test('a job that throws is retried with growing waits; dead letters can be read, retried and deleted', async () => {
   const story = await Story.start<string>(1)
   const runs: { data: string; attempt: number; atMs: number }[] = []
   let isBroken = true
@@ -106,7 +74,7 @@ test('a job that throws is retried with growing waits; dead letters can be read,
     { attempts: 3, retryIf: (error) => error instanceof Error },
   )
   const [mail] = await story.add(['mail', 'hopeless'])
-  await story.cluster.produce('mail.jobs', 0, 'nonsense')
+  await story.complete(new OpenJobs(story.adder.client, 'mail', { format: 'text' }).add('nonsense'))
   await story.untilCounts({ pending: 0, delayed: 0, dead: 3 })
   const [first = 0, second = 0, third = 0] = runs
     .filter(({ data }) => data === 'mail')
@@ -116,7 +84,7 @@ test('a job that throws is retried with growing waits; dead letters can be read,
     (await story.deadLetters()).map(({ data, attempts, error }) => [data, attempts, error]),
     [
       ['hopeless', 1, 'the handler has thrown'],
-      [undefined, 0, 'its data cannot be decoded: the value is not JSON'],
+      [undefined, 1, 'its data cannot be decoded: the value is not JSON'],
       ['mail', 3, 'no mail'],
     ],
   )
@@ -129,65 +97,23 @@ test('a job that throws is retried with growing waits; dead letters can be read,
   assert.deepEqual([runs.length, runs.at(-1)?.data, runs.at(-1)?.attempt], [5, 'mail', 1])
   assert.deepEqual(
     (await story.deadLetters()).map(({ attempts }) => attempts),
-    [1, 0],
+    [1, 1],
   )
   assert.equal(await story.complete(jobs.deleteDeadLetters()), 2)
   assert.deepEqual(await story.deadLetters(), [])
 })
 
-test('a record without an id has one that no other queue has, in each attempt and as a dead letter', async () => {
-  const story = await Story.start<number>(1)
-  const { adder } = story
-  const runs: string[][] = []
-  for (const jobs of [adder.jobs, new OpenJobs<number>(adder.link, 'refunds', undefined, adder.keys)]) {
-    const ids: string[] = []
-    runs.push(ids)
-    const fail = ({ id }: Job<number>): never => {
-      ids.push(id)
-      throw new Error('planned')
-    }
-    await story.complete(jobs.work(fail, { attempts: 2, backoffMs: 0 }))
-    await story.complete(adder.topic(jobs.topic).publish(1))
-  }
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 })
-  await story.cluster.until(() => runs.flat().length === 4, 'both jobs have failed twice')
-  const [[id] = [], [other] = []] = runs
-  assert.notEqual(id, other)
-  assert.deepEqual(runs, [
-    [id, id],
-    [other, other],
-  ])
-  await story.complete(adder.topic('mail.jobs.dead').publish(2))
-  const idsOfLetters = async (): Promise<string[]> => (await story.deadLetters()).map((letter) => letter.id)
-  const before = await idsOfLetters()
-  assert.equal(before[0], id)
-  await story.complete(adder.jobs.deleteDeadLetters({ where: () => false }))
-  assert.deepEqual(await idsOfLetters(), before)
-})
-
-test('a queue does not take over a compacted topic that has one of its names', async () => {
-  const story = await Story.start<number>(1)
-  const { adder } = story
-  await story.complete(adder.topic('mail.jobs').create({ settings: { 'cleanup.policy': 'compact' } }))
-  for (const call of [() => adder.jobs.add(1), () => adder.jobs.work(() => undefined)])
-    await assert.rejects(story.complete<unknown>(call()), {
-      code: 'invalid-argument',
-      message: /mail.jobs is compacted/,
-    })
-})
-
-test('a reader of dead letters is told when a removal has moved the rest', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<string>(1)
-  await story.worker('w', () => assert.fail('broken'), { attempts: 1 })
-  await story.add(['a', 'b', 'c'].map((letter) => letter.repeat(200_000)))
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 3 })
-  const { jobs } = story.adder
+story('a reader of dead letters gets each, also while it removes them', async (s) => {
+  await s.worker('w', () => assert.fail('broken'), { ...quiet, attempts: 1 })
+  await s.add([...'abcdefgh'].map((letter) => letter.repeat(400_000)))
+  await s.untilCounts({ ...none, dead: 8 })
+  const { jobs } = s.adder
   const removeEach = async (): Promise<void> => {
     for await (const { id } of jobs.deadLetters())
       await jobs.deleteDeadLetters({ where: (each) => each.id === id })
   }
-  await assert.rejects(story.complete(removeEach()), /another call has removed dead letters/)
+  await s.complete(removeEach())
+  assert.deepEqual(await s.complete(jobs.counts()), none)
 })
 
 test('changes of the leader and broken connections neither interrupt nor repeat a job', async (t) => {
@@ -201,15 +127,18 @@ test('changes of the leader and broken connections neither interrupt nor repeat 
     signal.addEventListener('abort', () => aborted.push(data))
     await (data < 4 ? over.promise : cluster.scheduler.wait(data % 1_000))
   }
-  // The first has no free slot, so it fetches nothing. The second would take whatever the first loses.
-  await story.worker('busy', handler, { concurrency: 2, interruptions: 1 })
+  // The first has no free slot, so it gets nothing. The second would take whatever the first loses.
+  const busy = await story.worker('busy', handler, { concurrency: 2, interruptions: 1 })
   await story.add([0, 1])
   await cluster.until(() => runs.length === 2, 'two jobs run')
-  await story.worker('free', handler, { concurrency: 20, interruptions: 1 })
+  const free = await story.worker('free', handler, { concurrency: 20, interruptions: 1 })
   await story.add([2, 3])
   const added = [0, 1, 2, 3]
   for (const fault of ['kill', 'power', 'cut', 'isolate', 'kill'] as const) {
-    const leader = cluster.nodeOf((await cluster.partition('mail.jobs')).leaderId)
+    const leader = present(
+      cluster.nodes.find(({ wired }) => wired?.node.raft.role === 'leader'),
+      'a node leads',
+    )
     // They end before, during and after the fault.
     const brief = [100, 290, 300, 310, 900].map((ms) => 1_000 * added.length + ms)
     added.push(...brief)
@@ -218,8 +147,7 @@ test('changes of the leader and broken connections neither interrupt nor repeat 
     const others = cluster.nodes.filter((node) => node !== leader).map(({ name }) => name)
     if (fault === 'kill') leader.machine.kill()
     if (fault === 'power') cluster.crash(leader)
-    if (fault === 'cut')
-      for (const name of ['busy', 'free']) cluster.network.cutConnections(name, leader.name)
+    if (fault === 'cut') for (const { program } of [busy, free]) program.line.cut()
     if (fault === 'isolate') cluster.network.partition([leader.name], others, 'both')
     await cluster.pass(35_000)
     assert.deepEqual([fault, aborted, runs.length], [fault, [], added.length])
@@ -230,69 +158,6 @@ test('changes of the leader and broken connections neither interrupt nor repeat 
   over.resolve()
   await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
   assert.deepEqual([aborted, runs.toSorted((left, right) => left - right)], [[], added])
-})
-
-test('a worker that loses one lock keeps the others', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<number>(1)
-  const aborted: number[] = []
-  let runCount = 0
-  const handler = ({ data, signal }: Job<number>): Promise<void> => {
-    runCount++
-    signal.addEventListener('abort', () => aborted.push(data))
-    return forever
-  }
-  await story.add([0, 1, 2, 3, 4])
-  const { program } = await story.worker('slow', handler, { concurrency: 5 })
-  await story.cluster.until(() => runCount === 5, 'all run')
-  program.machine.pause()
-  story.cluster.network.cutConnections('slow', 'n1')
-  const options = { group: 'mail.jobs', topic: 'mail.jobs', memberId: 'other', decompress: () => emptyBytes }
-  const other = new ShareConsumer((await story.complete(story.adder.link.client())).fork(), options)
-  await story.complete(other.join().then(() => other.take(() => 1).next()))
-  program.machine.resume()
-  await story.cluster.pass(60_000)
-  assert.deepEqual(aborted, [0])
-})
-
-test('a member that is assigned no partitions does not wait for ever', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<number>(1)
-  await story.add([0])
-  const options = { group: 'g', topic: 'mail.jobs', memberId: 'unknown', decompress: () => emptyBytes }
-  const member = new ShareConsumer(await story.complete(story.adder.link.client()), options)
-  await assert.rejects(story.complete(member.take(() => 1).next()), /assigns no partitions/)
-})
-
-test('a worker that stalls past the lock of a level, at any step of a move, repeats no job', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<string>(1)
-  const runs: string[] = []
-  const { program } = await story.worker('w', ({ id }) => void runs.push(id), { concurrency: 100 })
-  for (let steps = 0; steps < 60; steps += 6) {
-    const dueMs = story.nowMs + 2_000
-    // Many batches, so that the move takes several requests.
-    await story.add(Array(20).fill('x'.repeat(10_000)), 2_000)
-    await story.cluster.pass(dueMs - story.nowMs)
-    for (let left = steps; left > 0; left--) await story.cluster.scheduler.step()
-    program.machine.pause()
-    await story.cluster.pass(12_000)
-    program.machine.resume()
-    await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
-    assert.deepEqual([steps, runs.splice(0).length], [steps, 20])
-  }
-})
-
-test('a steady stream of delayed jobs costs a few reads for each job', async (t) => {
-  if (isLeftOut(t)) return
-  const story = await Story.start<string>(1)
-  let [runCount, count] = [0, 0]
-  const { program } = await story.worker('w', () => void runCount++, { concurrency: 100 })
-  const data = 'x'.repeat(1_000)
-  for (; count < 300; count++) await story.add([data], 16_000).then(() => story.cluster.pass(50))
-  await story.cluster.until(() => runCount === count, 'all have run')
-  const reads = program.receivedBytes / (count * data.length)
-  assert.ok(reads < 40, `each job was read ${reads} times`)
 })
 
 test('a worker that dies at any step between a failure and its retry loses no job', async (t) => {
@@ -307,7 +172,7 @@ test('a worker that dies at any step between a failure and its retry loses no jo
   }
   const options = { backoffMs: 1, interruptions: 100 }
   let { program } = await story.worker('first', handler, options)
-  for (let steps = 0, isComplete = false; !isComplete; steps += 3) {
+  for (let steps = 0, isComplete = false; !isComplete; steps++) {
     void story.adder.jobs.add(steps)
     await story.cluster.until(() => failed === steps, 'the job fails')
     for (let left = steps; left > 0; left--) await story.cluster.scheduler.step()
@@ -317,10 +182,10 @@ test('a worker that dies at any step between a failure and its retry loses no jo
     await story.cluster.until(
       () => retried.has(steps),
       `the job is retried after a death at step ${steps}`,
-      40_000,
+      32_000,
     )
   }
-  assert.ok(retried.size > 10, 'the retry has many steps')
+  assert.ok(retried.size > 3, 'the retry has many steps')
 })
 
 test('a job that kills its workers becomes a dead letter, and the jobs beside it do not', async (t) => {
@@ -343,14 +208,11 @@ test('a job that kills its workers becomes a dead letter, and the jobs beside it
     await program.jobs.work(handler, { concurrency: 10, onError: (error) => told.push(messageOf(error)) })
   }
   await story.complete(start())
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 }, 180_000)
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 }, 200_000)
   const letters = (await story.deadLetters()).map(({ data, error }) => [data, error])
   assert.deepEqual(letters, [['killer', 'its worker died or lost the lock 6 times']])
   assert.deepEqual([killCount, finished.sort()], [6, ['a', 'b', 'c', 'd']])
-  assert.match(
-    told.join('\n'),
-    /runs alone, and this worker takes no other until it ends: it was interrupted 5 times/,
-  )
+  assert.match(told.join('\n'), /is a dead letter: its worker died or lost the lock 6 times/)
 })
 
 test('a long job keeps its lock; cut off from the cluster, its signal aborts before another worker gets it', async (t) => {
@@ -371,7 +233,7 @@ test('a long job keeps its lock; cut off from the cluster, its signal aborts bef
   assert.deepEqual(events, ['first runs'])
   story.cluster.network.partition(['first'], ['n1'], 'both')
   await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
-  assert.deepEqual(events, ['first runs', 'first: lease-not-found', 'second runs'])
+  assert.deepEqual(events, ['first runs', 'first: job-lock-lost', 'second runs'])
 })
 
 test('a worker that is cut off while the leader changes aborts its job before another worker gets it', async () => {
@@ -460,7 +322,7 @@ test('stop waits for the clean-up of a handler that it has aborted, and returns 
   await story.untilCounts({ pending: 1, delayed: 0, dead: 0 })
 })
 
-test('a worker whose cluster is gone warns once, goes on when it is back, and can be stopped without it', async (t) => {
+test('a worker whose cluster is gone warns, goes on when it is back, and can be stopped without it', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.start<string>(1)
   const node = present(story.cluster.nodes[0], 'there is a node')
@@ -469,11 +331,62 @@ test('a worker whose cluster is gone warns once, goes on when it is back, and ca
   await story.add(['later'], 20_000)
   story.cluster.crash(node)
   await story.cluster.pass(120_000)
-  assert.equal(program.warnings.length, 3, 'one for each of its two groups, and one for its keys')
+  assert.equal(program.warnings.length, 2, 'one each minute')
   await story.cluster.startAll()
   await story.cluster.until(() => ran.length === 1, 'the job runs')
   story.cluster.crash(node)
   const startMs = story.nowMs
   await story.complete(worker.stop())
   assert.ok(story.nowMs - startMs < 5_100)
+})
+
+story('the job of a killed worker runs again when its lock has expired after 30 seconds', async (s) => {
+  const { program } = await s.worker('first', () => forever)
+  await s.complete(s.adder.jobs.add('video', { id: 'a' }))
+  await s.untilState('a', 'running')
+  program.machine.kill()
+  const killedMs = s.nowMs
+  const attempts: number[] = []
+  await s.worker('second', ({ attempt }) => attempts.push(attempt))
+  await s.cluster.until(() => attempts.length > 0, 'the job runs again')
+  assert.deepEqual([attempts, Math.round((s.nowMs - killedMs) / 5_000)], [[1], 6])
+})
+
+story('a handler that has lost its lock keeps its slot until it returns', async (s) => {
+  const held = Promise.withResolvers<void>()
+  const ran: string[] = []
+  const { program } = await s.worker('w', ({ data }) => ran.push(data) && held.promise, {
+    ...quiet,
+    concurrency: 2,
+  })
+  await s.add(['old'])
+  await s.cluster.until(() => ran.length === 1, 'the job runs')
+  program.machine.pause()
+  await s.cluster.pass(40_000)
+  await s.add(['new'])
+  program.machine.resume()
+  await s.cluster.pass(10_000)
+  assert.deepEqual(ran, ['old', 'old'])
+  held.resolve()
+  await s.untilCounts(none)
+  assert.deepEqual(ran, ['old', 'old', 'new'])
+})
+
+slowStory('a job that ends while the majority is lost is finished when it is back', 3, async (s) => {
+  const held = Promise.withResolvers<string>()
+  let runCount = 0
+  await s.complete(
+    s
+      .program('w')
+      .withResults<string>()
+      .work(() => (++runCount > 1 ? 'again' : held.promise), quiet),
+  )
+  await s.complete(s.adder.jobs.add('export', { id: 'a' }))
+  const result = s.adder.jobs.result('a')
+  await s.cluster.until(() => runCount === 1, 'the job runs')
+  for (const node of s.cluster.nodes.slice(0, 2)) s.cluster.crash(node)
+  held.resolve('done')
+  await s.cluster.pass(45_000)
+  await s.cluster.startAll()
+  assert.deepEqual([await s.complete(result), runCount], ['done', 1])
 })

@@ -4,11 +4,12 @@ import {
   committedOffsets,
   configureTopic,
   createTopic,
+  findOffsets,
   type KafkaClient,
   listGroups,
+  offsetAt,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
-import { extentsOf } from '../../kafka/jobs/index.ts'
 
 /** Nothing expires: the queue deletes what it has copied, which frees whole segments. */
 const topicSettings: ReadonlyMap<string, string> = new Map([
@@ -34,7 +35,7 @@ export async function checkTakeover(client: KafkaClient, topic: string, adopts: 
     const settings = new Map(own.map(({ name, value }) => [name, value]))
     if ([...topicSettings].every(([name, value]) => settings.get(name) === value)) return
     if (settings.get('cleanup.policy')?.includes('compact')) refuse(`the topic ${topic} is compacted`)
-    if ((await extentsOf(client, topic)).length === 0) return
+    if (await isEmpty(client, topic)) return
   } catch (error) {
     if (isQuorateError(error, 'topic-not-found')) return
     throw error
@@ -54,6 +55,14 @@ export async function createOrTakeOver(client: KafkaClient, name: string): Promi
       await configureTopic(client, name, topicSettings)
     }
   })
+}
+
+async function isEmpty(client: KafkaClient, topic: string): Promise<boolean> {
+  const partitions = (await client.topics([topic])).flatMap((found) => found.partitions)
+  const places = partitions.map((_, partition) => ({ topic, partition }))
+  const starts = await findOffsets(client, places, offsetAt.start)
+  const ends = await findOffsets(client, places, offsetAt.end, true)
+  return ends.every((end, at) => end <= (starts[at] ?? 0))
 }
 
 /** A consumer group with offsets in the topic, of those that the user may see. */

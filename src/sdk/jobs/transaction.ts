@@ -6,7 +6,7 @@ import { beginSend } from '../tracing/index.ts'
 import type { JobClient } from './client.ts'
 import type { AddedJob, TransactionKeys } from './contract.ts'
 import { checkedJob, type Queue, traced } from './new-jobs.ts'
-import { delay, jobFields, shortText } from './options.ts'
+import { delay, jobFields, readId } from './options.ts'
 import { explained } from './writer.ts'
 
 /** Stands for the state of a job that does not exist. */
@@ -32,9 +32,11 @@ export class TransactionJobs implements Committer {
   }
 
   async commit(input: TransactionInput, signal: AbortSignal): Promise<boolean> {
-    const results = await this.#client.port.transact(this.operations, input, signal).catch((error: unknown) => {
-      throw explained(error)
-    })
+    const results = await this.#client.port
+      .transact(this.operations, input, signal)
+      .catch((error: unknown) => {
+        throw explained(error)
+      })
     return orThrow(results[0]) !== undefined
   }
 
@@ -47,7 +49,12 @@ export class TransactionJobs implements Committer {
     const isTrue = holds(known.state)
     if (!known.isOwn) {
       const same = states.filter((state) => holds(state) === isTrue)
-      const expect = { queue, id, states: same.filter((state) => state !== missing), mayBeMissing: same.includes(missing) }
+      const expect = {
+        queue,
+        id,
+        states: same.filter((state) => state !== missing),
+        mayBeMissing: same.includes(missing),
+      }
       this.operations.push({ kind: 'expect', expect })
     }
     this.#known.set(`${queue} ${id}`, isTrue ? { state: next, isOwn: true } : known)
@@ -62,7 +69,11 @@ export class TransactionJobs implements Committer {
 /** Returns the calls of a transaction on one queue. Their operations keep the order of the calls. */
 export function callsIn(transaction: OpenTransaction, queue: Queue): Partial<TransactionKeys> {
   const { client, name } = queue
-  const perform = <Result>(id: string, operation: JobOperation, answer: (jobs: TransactionJobs) => Promise<Result>): Promise<Result> => {
+  const perform = <Result>(
+    id: string,
+    operation: JobOperation,
+    answer: (jobs: TransactionJobs) => Promise<Result>,
+  ): Promise<Result> => {
     const jobs = TransactionJobs.of(transaction, client)
     jobs.operations.push(operation)
     return transaction.defer(`${name} ${id}`, () => answer(jobs))
@@ -74,22 +85,31 @@ export function callsIn(transaction: OpenTransaction, queue: Queue): Partial<Tra
       const { id } = job
       const sending = beginSend(queue.destination)
       transaction.onEnd((error) => sending?.end(error, { 'message.id': id }))
-      return perform(id, { kind: 'add', add: { queue: name, job: traced(job, sending), replace } }, async (jobs) => {
-        if (fields.id !== undefined && !replace) return { id, isNew: await jobs.decide(name, id, isFree, jobState.waiting) }
-        jobs.assume(name, id, jobState.waiting)
-        return { id, isNew: true }
-      })
+      return perform(
+        id,
+        { kind: 'add', add: { queue: name, job: traced(job, sending), replace } },
+        async (jobs) => {
+          if (fields.id !== undefined && !replace)
+            return { id, isNew: await jobs.decide(name, id, isFree, jobState.waiting) }
+          jobs.assume(name, id, jobState.waiting)
+          return { id, isNew: true }
+        },
+      )
     },
     cancelJob: (_, given, options?: unknown) => {
       refuseOptions('cancelJob', options)
-      const id = shortText(given, 'cancelJob: the id')
-      return perform(id, { kind: 'cancel', cancel: { queue: name, id } }, (jobs) => jobs.decide(name, id, isActive, jobState.cancelled))
+      const id = readId(given, 'cancelJob')
+      return perform(id, { kind: 'cancel', cancel: { queue: name, id } }, (jobs) =>
+        jobs.decide(name, id, isActive, jobState.cancelled),
+      )
     },
     postponeJob: (_, given, delayMs, options?: unknown) => {
       refuseOptions('postponeJob', options)
-      const id = shortText(given, 'postponeJob: the id')
+      const id = readId(given, 'postponeJob')
       const postpone = { queue: name, id, delayMs: delay(delayMs, 'postponeJob: delayMs') }
-      return perform(id, { kind: 'postpone', postpone }, (jobs) => jobs.decide(name, id, isPending, jobState.delayed))
+      return perform(id, { kind: 'postpone', postpone }, (jobs) =>
+        jobs.decide(name, id, isPending, jobState.delayed),
+      )
     },
   }
 }

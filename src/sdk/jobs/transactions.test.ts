@@ -61,7 +61,7 @@ describe('a transaction through a follower', () => {
     t.after(() => other.close())
     const events = client.topic<Order>('events', { schema: { avro } })
     const jobs = client.jobs<string>('refused')
-    const { id: plainId } = await jobs.add('plain')
+    await jobs.add('plain')
     await client
       .topic('recent')
       .create({ replicas: 2, settings: { 'message.timestamp.before.max.ms': 1_000 } })
@@ -73,14 +73,14 @@ describe('a transaction through a follower', () => {
       [(keys) => keys.publish(other.topic('events'), 1), /topic\(\) of the same node or client/],
       [(keys) => keys.addJob(other.jobs('refused'), 1), /jobs\(\) of the same node or client/],
       [(keys) => keys.addJob(jobs, 'data', { delay: 1 } as object), /addJob has no field "delay"/],
-      [(keys) => void keys.cancelJob(jobs, plainId), /has no status/],
+      [(keys) => void keys.cancelJob(jobs, ''), /cancelJob: the id must be a string/],
       [
-        (keys) => [1, 2, 3].map(() => keys.addJob(jobs, 'x'.repeat(400_000))),
-        /larger than max.message.bytes/,
+        (keys) => [1, 2, 3, 4].map(() => keys.addJob(jobs, 'x'.repeat(400_000))),
+        /request is too large|the limit is/,
       ],
       [
-        (keys) => Array.from({ length: 200 }, (_, i) => keys.addJob(jobs, '', { id: `${i}` })),
-        /202 operations, the limit is 128 \(--max-txn-ops\)/,
+        (keys) => Array.from({ length: 1_000 }, () => keys.addJob(jobs, '')),
+        /1002 operations on jobs, the limit is 1000/,
       ],
     ]
     for (const [mistake, message] of mistakes) {
@@ -121,10 +121,10 @@ describe('a transaction through a follower', () => {
     await client.jobs<number>('charges').add(9)
     await lastHasBegun.promise
     await worker.stop()
-    assert.equal(await client.getJson('total'), 5)
+    assert.equal(await client.getJson('total'), 14)
     assert.match(
       told.join('\n'),
-      /nothing was changed, because job \w+ is finished\n.* is cancelled\n.*has no status/,
+      /nothing was changed, because job \w+ is finished\n.* is cancelled\n.* is finished/,
     )
   })
 })

@@ -1,8 +1,12 @@
+import type { Timer } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type JobStatus, jobState } from '../../etcd/codec/index.ts'
 import type { Queue } from './new-jobs.ts'
 import { stateNames } from './shown.ts'
 import { timerMsMax } from './options.ts'
+
+/** A wait lasts up to this much longer for its first status, because the job may be over already. */
+const firstStatusMs = 5_000
 
 export interface WatchLimits {
   readonly signal: AbortSignal | undefined
@@ -22,32 +26,31 @@ export async function* watchStatus(
   calls.assertOpen()
   let newest: JobStatus | undefined
   let failure: unknown
-  let isLate = false
+  let [isDue, isLate] = [false, false]
   let wake = (): void => undefined
   const unwatch = client.statuses.watch({ queue: name, id }, (status, error) => {
     const text = newest === undefined ? `no job has the id ${id}` : `the status of job ${id} is gone`
     if (status === undefined) failure = error ?? new QuorateError('job-not-found', text)
     // A new stream begins with the status that the old one has ended with.
     else if (JSON.stringify(status) !== JSON.stringify(newest)) newest = status
+    isLate ||= isDue
     wake()
   })
-  const timer =
-    waitMs <= timerMsMax &&
-    time.startTimer(waitMs, async () => {
-      // The job may be over, although its first status has not arrived yet.
-      if (newest === undefined) await client.read('get', { queue: name, id }, signal).then(
-        ({ status }) => {
-          newest ??= status
-        },
-        () => undefined,
-      )
-      isLate = true
-      wake()
+  const late = (): void => {
+    isLate = true
+    wake()
+  }
+  let timer: Timer | undefined
+  if (waitMs <= timerMsMax)
+    timer = time.startTimer(waitMs, () => {
+      if (newest !== undefined) return late()
+      isDue = true
+      timer = time.startTimer(firstStatusMs, late)
     })
   const onAbort = (): void => wake()
   signal?.addEventListener('abort', onAbort)
   try {
-    for (let shown: JobStatus | undefined; shown === undefined || shown.state < jobState.finished; ) {
+    for (let shown: JobStatus | undefined; shown === undefined || shown.state < jobState.finished;) {
       if (signal?.aborted === true)
         throw new QuorateError('cancelled', 'the call was aborted by its signal', { cause: signal.reason })
       if (newest !== undefined && newest !== shown) {
@@ -55,7 +58,10 @@ export async function* watchStatus(
         yield shown
       } else if (failure !== undefined) throw failure
       else if (isLate)
-        throw new QuorateError('timeout', `job ${id} is still ${shown ? stateNames[shown.state] : 'unknown'} after ${waitMs} ms`)
+        throw new QuorateError(
+          'timeout',
+          `job ${id} is still ${shown ? stateNames[shown.state] : 'unknown'} after ${waitMs} ms`,
+        )
       else
         await calls.track(
           new Promise<void>((resolve) => {
@@ -65,7 +71,7 @@ export async function* watchStatus(
     }
     return undefined
   } finally {
-    if (timer) timer.cancel()
+    timer?.cancel()
     signal?.removeEventListener('abort', onAbort)
     unwatch()
   }

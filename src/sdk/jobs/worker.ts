@@ -1,6 +1,15 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { backoffMs, randomUnit, sleep } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { type JobOperation, type JobResult, type JobRun, jobState, type RetryRules, type RunId, type WorkResponse } from '../../etcd/codec/index.ts'
+import {
+  type JobOperation,
+  type JobResult,
+  type JobRun,
+  jobState,
+  type RetryRules,
+  type RunId,
+  type WorkResponse,
+} from '../../etcd/codec/index.ts'
 import type { Lease } from '../api/index.ts'
 import { QueueFollower } from './clock-follower.ts'
 import type { Job, WorkOptions } from './contract.ts'
@@ -17,7 +26,9 @@ const leaveMsMax = 5_000
 /** A problem is reported when it has lasted, and again at an interval. */
 const reportMs = { first: 10_000, interval: 60_000 } as const
 
-export interface WorkerSettings extends Pick<RunSettings, 'handler' | 'retryIf' | 'timeoutMs'>, Pick<WorkOptions<unknown>, 'onError'> {
+export interface WorkerSettings
+  extends Pick<RunSettings, 'handler' | 'retryIf' | 'timeoutMs'>,
+    Pick<WorkOptions<unknown>, 'onError'> {
   readonly concurrency: number
   readonly retries: RetryRules
 }
@@ -48,7 +59,6 @@ export class Worker {
   #orphanCount = 0
   #hasJoined = false
   #isStopping = false
-  #problemSinceMs: number | undefined
   #reportedMs = Number.NEGATIVE_INFINITY
 
   constructor(queue: Queue, settings: WorkerSettings) {
@@ -100,7 +110,7 @@ export class Worker {
     await Promise.all(Array.from(this.#held.values(), ({ reported }) => reported))
     const lease = this.#lease
     if (lease === undefined || this.#over.signal.aborted) return
-    await this.#persist({ kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots: 0, leaves: true } })
+    await this.#persist(() => this.#slotsOf(lease, true))
     await lease.release().catch(() => undefined)
   }
 
@@ -116,17 +126,21 @@ export class Worker {
   async #work(): Promise<void> {
     const { keys, link } = this.#queue.client
     const { signal } = this.#over
+    let problemSinceMs: number | undefined
     for (let failureCount = 0; !signal.aborted; failureCount++) {
       try {
         if (this.#lease === undefined && this.#isStopping) return
         if (this.#lease === undefined) this.#use(await keys.holdLease(leaseTtlSeconds))
         await this.#listen(this.#lease, () => {
           failureCount = 0
+          problemSinceMs = undefined
         })
       } catch (error) {
         if (isQuorateError(error, 'lease-not-found')) this.#lose(this.#lease, error)
-        const lastedMs = this.#noteProblem(error)
-        if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs)) return this.#end(explained(error))
+        problemSinceMs ??= link.time.monotonicMs()
+        const lastedMs = this.#noteProblem(error, problemSinceMs)
+        if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs))
+          return this.#end(explained(error))
         await sleep(link.time, backoffMs(retries, failureCount, randomUnit(link.entropy)), signal)
       }
     }
@@ -144,16 +158,23 @@ export class Worker {
     const { client, name } = this.#queue
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const knownRuns = [...this.#held.values()].flatMap((held) => (held.lease === lease ? held.id : []))
-    const request = { queue: name, worker: lease.id, slots: this.#slots, knownRuns, retries: this.#settings.retries }
+    const request = {
+      queue: name,
+      worker: lease.id,
+      slots: this.#slots,
+      knownRuns,
+      retries: this.#settings.retries,
+    }
     let isFirst = true
     const stream = client.port.work(request, {
-      onResponse: (response) => {
+      // A handler must not get the asynchronous context of the call that has added its job.
+      onResponse: AsyncLocalStorage.bind((response) => {
         // A change of the slots may have overtaken the request.
         if (isFirst && request.slots !== this.#slots) this.#sendSlots(lease)
         isFirst = false
         onResponse()
         this.#received(lease, response)
-      },
+      }),
       onEnd: reject,
     })
     const end = (): void => resolve()
@@ -168,21 +189,24 @@ export class Worker {
     return this.#isStopping ? 0 : Math.max(0, this.#settings.concurrency - this.#orphanCount)
   }
 
-  #sendSlots(lease: Lease | undefined, slots?: number): void {
-    if (lease === undefined) return
-    void this.#persist({ kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots: slots ?? this.#slots, leaves: false } })
+  #sendSlots(lease: Lease | undefined): void {
+    if (lease !== undefined) void this.#persist(() => this.#slotsOf(lease, false))
   }
 
-  /** The server may still know the lease, after an outage that has kept all renewals away. So its runs may still finish. */
+  #slotsOf(lease: Lease, leaves: boolean): JobOperation {
+    const slots = lease === this.#lease ? this.#slots : 0
+    return { kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots, leaves } }
+  }
+
+  /** The server may still know the lease, after an outage that has kept all renewals away. So earlier outcomes are still reported. */
   #lose(lease: Lease | undefined, cause: unknown): void {
     if (lease === undefined || lease !== this.#lease || this.#over.signal.aborted) return
     this.#lease = undefined
     const lost = [...this.#held.values()].filter((held) => held.lease === lease)
     if (lost.length === 0 && this.#isStopping) return
-    this.#sendSlots(lease, 0)
+    this.#sendSlots(lease)
     for (const { run, handled } of lost) {
-      const text = `job ${run?.message.id} can run again, because its worker has lost the lock`
-      run?.lose(new QuorateError('job-lock-lost', text, { cause }))
+      run?.lose(lockLost(run.message.id, cause))
       this.#orphanCount++
       void handled.then(() => {
         this.#orphanCount--
@@ -200,9 +224,9 @@ export class Worker {
 
   #received(lease: Lease, { runs, cancelled, warnings }: WorkResponse): void {
     this.#hasJoined = true
-    this.#problemSinceMs = undefined
     this.#joined.resolve()
-    for (const message of runs) this.#hold(lease, message.run as RunId, this.#isStopping ? undefined : message)
+    for (const message of runs)
+      this.#hold(lease, message.run as RunId, this.#isStopping ? undefined : message)
     for (const id of cancelled) {
       const held = this.#held.get(id.lock)
       if (held === undefined) this.#hold(lease, id, undefined)
@@ -226,31 +250,39 @@ export class Worker {
   }
 
   async #reportOutcome(run: Run | undefined, outcome: JobOperation | undefined): Promise<void> {
-    let result = outcome && (await this.#persist(outcome))
-    if (run === undefined) return
-    const isRefused = isQuorateError(result, 'invalid-argument', 'request-too-large')
-    const reported = isRefused ? run.failure(result) : outcome
-    if (isRefused) result = await this.#persist(reported as JobOperation)
+    const result = outcome && (await this.#persist(() => outcome))
+    if (run === undefined || outcome?.kind === 'release') return
     const { id } = run.message
-    if (result === undefined || result instanceof Error) {
-      const text = `job ${id} can run again, because its worker has lost the lock`
-      if (outcome?.kind !== 'release') this.#report(new QuorateError('job-lock-lost', text, { cause: result }), undefined)
-    } else if (reported?.kind === 'fail' && result.state === jobState.dead)
-      this.#report(new Error(`job ${id} is a dead letter: ${reported.fail.error || 'the handler has thrown'}`), undefined)
+    if (outcome?.kind !== 'fail' && isQuorateError(result, 'invalid-argument', 'request-too-large'))
+      return await this.#reportOutcome(run, run.failure(result))
+    if (result === undefined || result instanceof Error) this.#report(lockLost(id, result), undefined)
+    else if (outcome?.kind === 'fail' && result.state === jobState.dead)
+      this.#report(
+        new Error(`job ${id} is a dead letter: ${outcome.fail.error || 'the handler has thrown'}`),
+        undefined,
+      )
   }
 
-  /** Repeats an operation until it has a result, the server refuses it for good, or the worker has ended. */
-  async #persist(operation: JobOperation): Promise<JobResult | QuorateError> {
-    const { writer, link } = this.#queue.client
+  /** Repeats an operation until it has a result, the server refuses it for good, or the worker or its client has ended. */
+  async #persist(operation: () => JobOperation): Promise<JobResult | QuorateError> {
+    const { client } = this.#queue
+    const { time, entropy } = client.link
+    const beganMs = time.monotonicMs()
     for (let attempt = 0; ; attempt++) {
       try {
-        return await writer.write(operation)
+        return await client.writer.write(operation())
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        const isFinal = isQuorateError(error, 'job-lock-lost', 'invalid-argument', 'request-too-large')
+        const isFinal = isQuorateError(
+          error,
+          'job-lock-lost',
+          'invalid-argument',
+          'request-too-large',
+          'stopped',
+        )
         if (isFinal || this.#over.signal.aborted) return error
-        this.#noteProblem(error)
-        await sleep(link.time, backoffMs(retries, attempt, randomUnit(link.entropy)), this.#over.signal)
+        this.#noteProblem(error, beganMs)
+        await sleep(time, backoffMs(retries, attempt, randomUnit(entropy)), this.#over.signal)
       }
     }
   }
@@ -258,16 +290,14 @@ export class Worker {
   // ---- problems ---------------------------------------------------------------------------------------------------
 
   /** Reports a problem that lasts, and returns for how long it has. */
-  #noteProblem(error: unknown): number {
+  #noteProblem(error: unknown, sinceMs: number): number {
     const nowMs = this.#queue.client.link.time.monotonicMs()
-    this.#problemSinceMs ??= nowMs
-    const lastedMs = nowMs - this.#problemSinceMs
-    const isLasting = lastedMs >= reportMs.first || isQuorateError(error, 'permission-denied')
+    const isLasting = nowMs - sinceMs >= reportMs.first || isQuorateError(error, 'permission-denied')
     if (isLasting && this.#hasJoined && !this.#isStopping && nowMs - this.#reportedMs >= reportMs.interval) {
       this.#reportedMs = nowMs
       this.#report(error, undefined)
     }
-    return lastedMs
+    return nowMs - sinceMs
   }
 
   #report(error: unknown, job: Job<unknown> | undefined): void {
@@ -286,4 +316,10 @@ export class Worker {
       return undefined
     }
   }
+}
+
+function lockLost(id: string, cause: unknown): QuorateError {
+  return new QuorateError('job-lock-lost', `job ${id} can run again, because its worker has lost the lock`, {
+    cause,
+  })
 }

@@ -74,10 +74,14 @@ export class Writer {
     const isOfWorker = operation.kind === 'slots' || runOf(operation) !== undefined
     const bytes = sizeOf(operation)
     if (!isOfWorker && this.#waitingBytes + bytes > waitingBytesMax)
-      return Promise.reject(new QuorateError('overloaded', 'too many jobs wait to be sent; await the calls that add them'))
+      return Promise.reject(
+        new QuorateError('overloaded', 'too many jobs wait to be sent; await the calls that add them'),
+      )
     this.#waitingBytes += bytes
     this.sending ??= this.#sendAll()
-    return new Promise((resolve, reject) => this.#lines[isOfWorker ? 0 : 1].push({ operation, bytes, signal, resolve, reject }))
+    return new Promise((resolve, reject) =>
+      this.#lines[isOfWorker ? 0 : 1].push({ operation, bytes, signal, resolve, reject }),
+    )
   }
 
   async #sendAll(): Promise<void> {
@@ -101,7 +105,8 @@ export class Writer {
         if (batch.length > 0 && (bytes > bytesMax || count > countMax)) return batch
         line.shift()
         this.#waitingBytes -= next.bytes
-        if (next.signal?.aborted === true) next.reject(new QuorateError('cancelled', 'the call was aborted by its signal'))
+        if (next.signal?.aborted === true)
+          next.reject(new QuorateError('cancelled', 'the call was aborted by its signal'))
         else batch.push(next)
       }
     return batch
@@ -121,7 +126,8 @@ export class Writer {
       for (const { reject } of batch) reject(error)
       // Each of the others would wait as long, and must not overtake an operation that may still happen.
       const unsent = isPassing(error) ? this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY) : []
-      for (const { reject } of unsent) reject(new QuorateError('timeout', `it was not sent: ${messageOf(error)}`))
+      for (const { reject } of unsent)
+        reject(new QuorateError('timeout', `it was not sent: ${messageOf(error)}`))
       return
     }
     for (const [at, { resolve, reject }] of batch.entries())
@@ -148,7 +154,8 @@ export class Writer {
           stamp = undefined
         }
         const goesOn = isSessionLost ? !mayHaveRun : isPassing(error)
-        if (!goesOn || time.monotonicMs() >= endMs) throw mayHaveRun ? outcomeUnknown(error) : explained(error)
+        if (!goesOn || time.monotonicMs() >= endMs)
+          throw mayHaveRun ? outcomeUnknown(error) : explained(error)
         await sleep(time, backoffMs(retries, attempt, randomUnit(entropy)))
       }
     }
@@ -181,7 +188,9 @@ function sizeOf(operation: JobOperation): number {
 
 function outcomeUnknown(cause: unknown): QuorateError {
   if (isQuorateError(cause, 'stopped')) return cause
-  return new QuorateError('outcome-unknown', `the change may have happened or not: ${messageOf(cause)}`, { cause })
+  return new QuorateError('outcome-unknown', `the change may have happened or not: ${messageOf(cause)}`, {
+    cause,
+  })
 }
 
 /** Says what to do about a server that has no job queues. */

@@ -3,7 +3,14 @@ import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
 import { callOverHttp, type RegistryCall, type RemoteRegistry } from '../../schemas/client/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
-import { JobClient, type JobKeys, type JobPort, type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
+import {
+  JobClient,
+  type JobKeys,
+  type JobPort,
+  type Jobs,
+  type JobsOptions,
+  OpenJobs,
+} from '../jobs/index.ts'
 import {
   type BrokerRoute,
   KafkaLink,
@@ -34,7 +41,9 @@ export interface Messaging {
   /** A queue of background jobs. It needs a Quorate cluster. With a `format`, handlers get the data as that decodes it. */
   jobs<Data = unknown, Result = unknown, Progress = unknown>(
     name: string,
-    options: JobsOptions<Data> & { readonly format: Exclude<JobsOptions<Data>['format'], 'json' | undefined> },
+    options: JobsOptions<Data> & {
+      readonly format: Exclude<JobsOptions<Data>['format'], 'json' | undefined>
+    },
   ): Jobs<Data, Result, Progress, Data>
   jobs<Data = unknown>(name: string, options?: JobsOptions<Data>): Jobs<Data>
   jobs<Data, Result, Progress = unknown>(
@@ -72,7 +81,10 @@ export function openMessaging(owner: MessagingOwner): {
   const jobs = (name: string, options?: unknown): OpenJobs => {
     const { jobPort, keys } = owner
     if (jobPort === undefined || keys === undefined)
-      throw new QuorateError('unimplemented', 'a client of brokers has no jobs; connect to the members of a Quorate cluster')
+      throw new QuorateError(
+        'unimplemented',
+        'a client of brokers has no jobs; connect to the members of a Quorate cluster',
+      )
     jobClient ??= new JobClient(link, jobPort, keys)
     return new OpenJobs(jobClient, name, options)
   }

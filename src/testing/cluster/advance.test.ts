@@ -59,6 +59,64 @@ test('delays, retries and schedules happen at their times, and a job sees the ke
   assert.equal(days.length, 6)
 })
 
+test('delays end without a worker, and a restore empties the queues of a program that goes on', async () => {
+  await using cluster = await startTestCluster()
+  await using client = connect(cluster.endpoints)
+  const empty = await cluster.save()
+  const jobs = client.jobs<string, string>('reminders', { results: true })
+  await jobs.addAll(
+    [...Array<number>(1_500).fill(hourMs), dayMs].map((delayMs) => ({ data: 'old', delayMs })),
+  )
+  await cluster.advance(2 * hourMs)
+  assert.deepEqual(await jobs.counts(), { pending: 1_500, delayed: 1, dead: 0 })
+  await jobs.pause()
+  await jobs.work(({ data }) => data, quiet)
+  await cluster.client.jobs('reminders').work(() => assert.fail('its client has ended'))
+  await cluster.restore(empty)
+  assert.deepEqual(await jobs.counts(), { pending: 0, delayed: 0, dead: 0 })
+  const { id } = await jobs.add('new', { delayMs: hourMs })
+  await cluster.advance(2 * hourMs)
+  assert.equal(await jobs.result(id), 'new')
+})
+
+test('a handler that awaits the result of a job with a retry does not hold the clock', async () => {
+  await using cluster = await startTestCluster()
+  const [parents, children] = ['parents', 'children'].map((name) =>
+    cluster.client.jobs<string, string>(name, { results: true }),
+  )
+  assert.ok(parents !== undefined && children !== undefined)
+  await children.work(({ attempt }) => (attempt < 3 ? assert.fail('busy') : 'done'), {
+    ...quiet,
+    backoffMs: hourMs,
+  })
+  await parents.work(async () => await children.result((await children.add('part')).id))
+  await parents.add('whole', { id: 'a' })
+  await cluster.advance(5 * hourMs, { timeoutMs: 10_000 })
+  assert.equal((await parents.get('a'))?.result, 'done')
+})
+
+test('sleeps, timeouts of events and children happen at their times', async () => {
+  await using cluster = await startTestCluster()
+  const [orders, parts] = [
+    cluster.client.jobs<string, number[]>('orders', { results: true }),
+    cluster.client.jobs('parts'),
+  ]
+  const startMs = cluster.now()
+  const day = (): number => Math.floor((cluster.now() - startMs) / dayMs)
+  await parts.work((job) => job.sleep('make', 4 * dayMs))
+  await orders.work(async (job) => {
+    await job.sleep('cool off', dayMs)
+    const days = [await job.step('first', day)]
+    await job.waitForEvent('paid', { timeoutMs: 2 * dayMs })
+    days.push(await job.step('second', day))
+    await job.children('parts', parts, [{ data: 1 }, { data: 2 }])
+    return [...days, day()]
+  })
+  await orders.add('order', { id: 'a', keepMs: 30 * dayMs })
+  await cluster.advance(10 * dayMs)
+  assert.deepEqual((await orders.get('a'))?.result, [1, 3, 7])
+})
+
 test('a step that does not end, and a wrong one, name the cause', async () => {
   await using cluster = await startTestCluster()
   const jobs = cluster.client.jobs('exports')

@@ -1,3 +1,4 @@
+import type { ClockFollower } from '../../base/io/index.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { refuseOptions } from '../../sdk/api/index.ts'
@@ -67,6 +68,7 @@ class RunningCluster implements TestCluster {
       calls: this.#calls,
     }
     this.#members = members.map((member) => new Member({ ...member, ...shared }))
+    this.#wallClock.follow({ begunCount: 0, look: () => this.#lookAtJobs() })
   }
 
   get nodes(): readonly TestNode[] {
@@ -136,6 +138,12 @@ class RunningCluster implements TestCluster {
   async #expire(skippedMs: number, late: AbortSignal): Promise<void> {
     await Promise.all(this.#members.map((member) => member.followWallClock(skippedMs)))
     while ((await this.#leader()).hasOverdueKeys) await sleep(1, undefined, { signal: late })
+  }
+
+  /** Delays also end in a queue without workers. No jump has to stop for them, because nobody sees when they do. */
+  async #lookAtJobs(): ReturnType<ClockFollower['look']> {
+    const isDue = await (await this.#leader()).hasDueJobs()
+    return isDue ? { busy: 'delayed jobs are still becoming due' } : { nextMs: Number.POSITIVE_INFINITY }
   }
 
   // ---- faults ----------------------------------------------------------------------------------------------------

@@ -168,6 +168,12 @@ export class Member implements TestNode {
     return this.server?.core.leaseRecords().some(({ deadlineMs = Infinity }) => deadlineMs <= wallMs) ?? true
   }
 
+  /** Whether a job or a schedule is due that needs no worker to go on. */
+  async hasDueJobs(): Promise<boolean> {
+    const dueMs = await this.server?.jobs.readLocally((jobs) => Math.min(jobs.dueMs, jobs.scheduleDueMs))
+    return dueMs === undefined || dueMs <= this.#wallMs()
+  }
+
   #wallMs(): number {
     return Date.now() + this.#options.wallClock.offsetMs + this.skewMs
   }

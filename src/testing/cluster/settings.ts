@@ -9,7 +9,6 @@ import type { Advance } from './wall-clock.ts'
 const nodesMax = 9
 /** A century. */
 const advanceMsMax = 36_525 * 86_400_000
-/** An interrupted job waits 15 seconds of real time. */
 const stepTimeoutMs = 30_000
 /** Election timeouts are 100 to 200 ms. That is safe, because nodes in one process stand still together (clock.ts). */
 const timing = { 'heartbeat-interval': '10', 'election-timeout': '100' } as const

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { utf8Encode } from '../../../src/base/util/index.ts'
 import { partitionOfKey } from '../../../src/kafka/codec/index.ts'
+import { newJobHistory } from '../../support/jobs/job-history.ts'
 import { checkSdk, sdkPromises } from './check-sdk.ts'
-import type { ConsumedValue, JobRun, PublishedRecord, SdkHistory } from './sdk-history.ts'
+import type { ConsumedValue, PublishedRecord, SdkHistory } from './sdk-history.ts'
 
 /** It belongs to the second of two partitions. */
 const key = ['a', 'b', 'c', 'd'].find((each) => partitionOfKey(utf8Encode(each), 2) === 1)
@@ -20,17 +21,7 @@ function got(value: string, offset: number, beganAt: number, finishedAt: number 
   return { reader: 'billing', isAlone: false, partition: 0, offset, value, beganAt, finishedAt }
 }
 
-function run(
-  number: number,
-  worker: string,
-  beganAt: number,
-  releasedAt: number,
-  isFinished: boolean,
-): JobRun {
-  return { number, id: `id ${number}`, worker, beganAt, releasedAt, isFinished }
-}
-
-/** A member dies with a record in hand. A worker loses job 0 to another one, and job 1 becomes a dead letter. */
+/** A member dies with a record in hand. */
 function correct(): SdkHistory {
   return {
     published: [
@@ -49,18 +40,7 @@ function correct(): SdkHistory {
       new Map([[0, 'd']]),
     ],
     consumed: [got('a', 0, 1, undefined), got('a', 0, 2, 3), got('b', 1, 3, 4)],
-    added: [0, 1, 2].map((number) => ({
-      number,
-      isDelayed: false,
-      isAcknowledged: number < 2,
-      id: `id ${number}`,
-    })),
-    runs: [run(0, 'first', 1, 10, false), run(1, 'first', 2, 3, false), run(0, 'second', 12, 13, true)],
-    moves: [
-      { number: 1, worker: 'first', at: 3 },
-      { number: 0, worker: 'second', at: 11 },
-    ],
-    deadLetters: [{ number: 1, id: 'id 1' }],
+    jobs: newJobHistory(),
   }
 }
 
@@ -108,10 +88,6 @@ const mistakes: readonly [keyof typeof sdkPromises, string, (history: SdkHistory
   ['consumed', 'a record that is left out', ({ consumed }) => consumed.splice(1, 1)],
   ['consumed', 'a record of an aborted transaction', ({ consumed }) => consumed.push(got('e', 2, 5, 6))],
   ['consumed', 'a repetition without a group', ({ consumed }) => change(consumed, 1, { isAlone: true })],
-  ['done', 'a job that is lost', ({ added }) => change(added, 2, { isAcknowledged: true })],
-  ['id', 'an id that changes', ({ runs }) => change(runs, 2, { id: 'new' })],
-  ['id', 'an id of two jobs', ({ added }) => change(added, 2, { id: 'id 0' })],
-  ['lock', 'a job that is taken from its holder', ({ runs }) => change(runs, 0, { releasedAt: 11.5 })],
 ]
 
 for (const [promise, mistake, plant] of mistakes) {

@@ -2,6 +2,7 @@
 import { utf8Encode } from '../../../src/base/util/index.ts'
 import { partitionOfKey } from '../../../src/kafka/codec/index.ts'
 import type { Violation } from '../../../src/testing/simulator/checkers/history.ts'
+import { checkJobs } from '../../support/jobs/check-jobs.ts'
 import type { ConsumedValue, PublishedRecord, SdkHistory } from './sdk-history.ts'
 
 export const sdkPromises = {
@@ -12,9 +13,6 @@ export const sdkPromises = {
   forward: 'a program does not return to fewer partitions',
   consumed: 'a consumer gets each committed record, in order, and no other',
   survives: 'a consumer or worker outlasts all faults',
-  done: 'an added job is finished or a dead letter',
-  id: 'a job has one id, which no other job has',
-  lock: 'no other worker gets a job while one holds its lock',
 } as const
 
 interface Place {
@@ -28,10 +26,8 @@ export function checkSdk(history: SdkHistory): Violation[] {
   const { published, consumed, final } = history
   const topic =
     final === undefined ? [] : [...checkPublished(published, final), ...checkConsumed(consumed, final)]
-  return [...topic, ...checkDone(history), ...checkIds(history), ...checkLocks(history)]
+  return [...topic, ...checkJobs(history.jobs)]
 }
-
-// ---- topics -----------------------------------------------------------------------------------------------------
 
 function* checkPublished(published: readonly PublishedRecord[], final: Final): Generator<Violation> {
   const places = new Map<string, Place>()
@@ -107,51 +103,4 @@ function* checkConsumed(consumed: readonly ConsumedValue[], final: Final): Gener
 
 function textOf(place: Place | undefined): string {
   return place === undefined ? 'no place' : `${place.partition}:${place.offset}`
-}
-
-// ---- jobs -------------------------------------------------------------------------------------------------------
-
-function* checkDone({ added, runs, deadLetters }: SdkHistory): Generator<Violation> {
-  if (deadLetters === undefined) return
-  const done = new Set(
-    [...runs.filter(({ isFinished }) => isFinished), ...deadLetters].map(({ number }) => number),
-  )
-  for (const { number, isAcknowledged } of added)
-    if (isAcknowledged && !done.has(number))
-      yield { promise: sdkPromises.done, facts: `job ${number} is lost` }
-}
-
-function* checkIds({ added, runs, deadLetters = [] }: SdkHistory): Generator<Violation> {
-  const ids = new Map<number | undefined, string>()
-  const numbers = new Map<string, number | undefined>()
-  for (const { number, id } of [...added, ...runs, ...deadLetters]) {
-    if (id === undefined) continue
-    if ((ids.get(number) ?? id) !== id)
-      yield { promise: sdkPromises.id, facts: `job ${number} has the ids ${ids.get(number)} and ${id}` }
-    if ((numbers.get(id) ?? number) !== number)
-      yield { promise: sdkPromises.id, facts: `the jobs ${numbers.get(id)} and ${number} have the id ${id}` }
-    ids.set(number, id)
-    numbers.set(id, number)
-  }
-}
-
-/**
- * A lock belongs to a record, and a failure during a move can leave a job with two. But a job without a delay has only one until
- * a worker moves it. While a run holds that one, no other worker can run the job or move it.
- */
-function* checkLocks({ added, runs, moves }: SdkHistory): Generator<Violation> {
-  for (const { number, isDelayed } of added) {
-    const [first, ...later] = runs.filter((run) => run.number === number)
-    const moved = moves.filter((move) => move.number === number)
-    if (isDelayed || first === undefined || moved.some(({ at }) => at <= first.beganAt)) continue
-    const { worker, beganAt, releasedAt = Infinity } = first
-    const uses = [...later.map((run) => ({ worker: run.worker, at: run.beganAt })), ...moved]
-    const other = uses.find((use) => use.worker !== worker && use.at < releasedAt)
-    if (other === undefined) continue
-    const held = `${worker} held it from ${beganAt.toFixed()} to ${releasedAt.toFixed()}`
-    yield {
-      promise: sdkPromises.lock,
-      facts: `${other.worker} had job ${number} at ${other.at.toFixed()}; ${held}`,
-    }
-  }
 }

@@ -1,3 +1,5 @@
+import { describeJobs, type JobHistory, newJobHistory } from '../../support/jobs/job-history.ts'
+
 /** What the programs that use the SDK have done and seen. Times are those of the scheduler. */
 export interface SdkHistory {
   /** In the order of the calls. */
@@ -6,12 +8,7 @@ export interface SdkHistory {
   readonly consumed: ConsumedValue[]
   /** The committed values of each partition, by offset. Undefined if they could not be read. */
   final: ReadonlyMap<number, string>[] | undefined
-  readonly added: AddedJob[]
-  /** In the order of their start. */
-  readonly runs: JobRun[]
-  readonly moves: JobMove[]
-  /** Undefined if the queue did not become empty. */
-  deadLetters: { readonly number: number | undefined; readonly id: string }[] | undefined
+  readonly jobs: JobHistory
 }
 
 export type PublishOutcome =
@@ -45,45 +42,11 @@ export interface ConsumedValue {
   finishedAt: number | undefined
 }
 
-export interface AddedJob {
-  readonly number: number
-  readonly isDelayed: boolean
-  isAcknowledged: boolean
-  /** Undefined if the call returns none. */
-  id: string | undefined
-}
-
-export interface JobRun {
-  readonly number: number
-  readonly id: string
-  readonly worker: string
-  readonly beganAt: number
-  /** When the handler ended, its signal was aborted, or its program died. */
-  releasedAt: number | undefined
-  isFinished: boolean
-}
-
-/** A worker has begun to write another record for a job. */
-export interface JobMove {
-  readonly number: number
-  readonly worker: string
-  readonly at: number
-}
-
 export function newSdkHistory(): SdkHistory {
-  return {
-    published: [],
-    consumed: [],
-    final: undefined,
-    added: [],
-    runs: [],
-    moves: [],
-    deadLetters: undefined,
-  }
+  return { published: [], consumed: [], final: undefined, jobs: newJobHistory() }
 }
 
-export function describeSdk({ published, consumed, added, runs }: SdkHistory): string {
+export function describeSdk({ published, consumed, jobs }: SdkHistory): string {
   const stored = published.filter(({ outcome }) => outcome.kind === 'stored' || outcome.kind === 'committed')
-  const jobs = `${added.filter(({ isAcknowledged }) => isAcknowledged).length}/${added.length}`
-  return `sdk records ${stored.length}/${published.length} consumed ${consumed.length} jobs ${jobs} runs ${runs.length}`
+  return `sdk records ${stored.length}/${published.length} consumed ${consumed.length} ${describeJobs(jobs)}`
 }

@@ -11,9 +11,9 @@ import { SdkTopics } from './sdk-topics.ts'
 const retryAfterMs = 500
 const programFaultEveryMs = 2_500
 const absencesMs = [300, 2_000, 12_000]
-/** A paused worker cannot abort its jobs, so no pause lasts until they are delivered again. */
+/** A paused worker cannot abort its jobs, so no pause lasts until their locks expire. */
 const pauseMsMax = 8_000
-/** The lock of a job, the delay of its redelivery and the longest job, after an absence that began with the last fault. */
+/** The lock of a job, the longest job and the backlog, after an absence that began with the last fault. */
 const settleMs = 110_000
 
 /** Programs that use the SDK, and their faults. Their brokers lag, and their responses are late or lost. */
@@ -171,7 +171,7 @@ export class SdkLoad {
     } else if (fault === 'absence') this.#cutOff(program, random.pick(absencesMs))
   }
 
-  #cutOff({ name }: SdkProgram, durationMs: number): void {
+  #cutOff({ name }: Pick<SdkProgram, 'name'>, durationMs: number): void {
     const { scheduler, network, nodes } = this.#cluster
     const untilMs = scheduler.now + durationMs
     // The nemesis opens all links when one of its faults ends.

@@ -1,6 +1,7 @@
 import { sleep } from '../../../src/base/io/index.ts'
 import type { SeededRandom } from '../../../src/base/util/index.ts'
 import { noCompression } from '../../../src/kafka/compression/index.ts'
+import type { JobClient } from '../../../src/sdk/jobs/index.ts'
 import { KafkaLink } from '../../../src/sdk/topics/index.ts'
 import {
   type EarlierResponses,
@@ -12,12 +13,14 @@ import type { SimulatedCluster } from '../../../src/testing/simulator/cluster/cl
 import { createSimulatedEntropy } from '../../../src/testing/simulator/environment/entropy.ts'
 import { SimulatedProcess } from '../../../src/testing/simulator/environment/process.ts'
 import { createSimulatedTime, MachineClock } from '../../../src/testing/simulator/environment/time.ts'
+import { connectJobs } from '../../support/jobs/program-keys.ts'
+import { ProgramLine } from '../../support/jobs/program-line.ts'
 import type { SdkHistory } from './sdk-history.ts'
 
 const wallStartMs = 1_700_000_000_000
 
 export interface ProgramSetup {
-  readonly cluster: Pick<SimulatedCluster, 'scheduler' | 'network' | 'nodes'>
+  readonly cluster: Pick<SimulatedCluster, 'scheduler' | 'network' | 'nodes' | 'topics'>
   readonly name: string
   readonly random: SeededRandom
   readonly earlier: EarlierResponses
@@ -30,6 +33,8 @@ export class SdkProgram {
   readonly random: SeededRandom
   readonly process: SimulatedProcess
   readonly link: KafkaLink
+  /** For its job queues. */
+  readonly client: JobClient
   readonly hidesTopicIds: boolean
   /** Called when the program is killed. */
   readonly onKilled: Set<() => void> = new Set()
@@ -60,6 +65,18 @@ export class SdkProgram {
       calls: { assertOpen: () => undefined, track: (work) => work, run: (_, work) => work() },
       warn: () => undefined,
     })
+    const line = new ProgramLine({
+      ...{ name, time, entropy: this.link.entropy, network: cluster.network, isAlive: () => process.isAlive },
+      nodes: () =>
+        cluster.nodes
+          .filter(({ life }) => life?.server !== undefined)
+          .map((node) => ({ name: node.name, wired: cluster.topics?.nodes.get(node.name) })),
+    })
+    line.faults = {
+      delayMs: () => 1 + (faults.delayMs?.() ?? 0),
+      losesResponse: () => faults.losesResponse?.() ?? false,
+    }
+    this.client = connectJobs(this.link, line).client
   }
 
   /** For up to twice this time. */
@@ -80,7 +97,7 @@ export class SdkProgram {
 /** What a program does, in each of its lives. */
 export interface Role {
   readonly name: string
-  /** Its brokers may be too old for topic ids. Share groups need them. */
+  /** Its brokers may be too old for topic ids. */
   readonly worksWithoutIds?: boolean
   /** Errors of the SDK end the life, and another one begins. */
   run(program: SdkProgram): Promise<void>
@@ -104,7 +121,7 @@ export interface SdkRun {
   readonly history: SdkHistory
   /** Whether the faults have ended. */
   isCalm(): boolean
-  /** No request of the program reaches a broker for this time. */
-  cutOff(program: SdkProgram, durationMs: number): void
+  /** No request of the program reaches a node for this time. */
+  cutOff(program: Pick<SdkProgram, 'name'>, durationMs: number): void
   report(promise: string, facts: string): void
 }

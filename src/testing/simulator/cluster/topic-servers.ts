@@ -41,6 +41,8 @@ export class TopicServers {
   readonly #known = new Map<string, string>()
   /** The last one of each server. */
   readonly #brokers = new Map<string, TopicBroker>()
+  /** The last life of each server that has begun to serve, for programs of the SDK. */
+  readonly nodes: Map<string, WiredNode> = new Map()
 
   constructor(partitions: number) {
     this.partitions = partitions
@@ -57,7 +59,9 @@ export class TopicServers {
   }
 
   /** Resolves when this server knows the topic, or stops. */
-  async serve(server: string, { broker, platform }: WiredNode, isStopped: () => boolean): Promise<void> {
+  async serve(server: string, wired: WiredNode, isStopped: () => boolean): Promise<void> {
+    const { broker, platform } = wired
+    this.nodes.set(server, wired)
     this.#brokers.set(server, broker)
     this.produceTerms.observeBroker(broker, server)
     while (!isStopped() && broker.topic(topicName) === undefined) {

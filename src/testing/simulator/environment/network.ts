@@ -152,6 +152,10 @@ export class SimulatedNetwork {
     }
   }
 
+  isBlocked(from: string, to: string): boolean {
+    return this.#link(from, to).isBlocked
+  }
+
   /** Whether nothing from `name` is in flight any more. */
   isSilent(name: string): boolean {
     return ![...this.#endpoints].some((endpoint) => endpoint.host === name && endpoint.isSending)

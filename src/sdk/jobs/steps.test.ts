@@ -1,0 +1,253 @@
+// Steps, sleeps and events, on whole nodes and in virtual time.
+import assert from 'node:assert/strict'
+import { forever, names, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
+import type { JobWorker, RunningJob, TransactionKeys, WorkOptions } from './index.ts'
+
+const dayMs = 86_400_000
+let deployCount = 0
+
+type Handler = (job: RunningJob<string>) => unknown
+
+function deploy(s: Story<string>, handler: Handler, options: WorkOptions<string> = {}): Promise<JobWorker> {
+  return s.complete(
+    s
+      .program(`w${++deployCount}`)
+      .withResults()
+      .work(handler, { ...quiet, ...options }),
+  )
+}
+
+/** Adds the job `a`, and starts a worker. */
+async function begin(s: Story<string>, handler: Handler, options?: WorkOptions<string>): Promise<JobWorker> {
+  await s.complete(s.adder.jobs.add('order', { id: 'a' }))
+  return await deploy(s, handler, options)
+}
+
+const resultOf = (s: Story<string>, id = 'a'): Promise<unknown> => s.complete(s.adder.jobs.result(id))
+
+story('a recorded step does not run again, and has the same value as JSON in each run', async (s) => {
+  const ran: string[] = []
+  const seen: unknown[] = []
+  await begin(s, async (job) => {
+    seen.push(await job.step('charge', () => ({ count: ran.push('charge'), at: new Date(0) })))
+    seen.push(await job.step('nothing', () => void ran.push('nothing')))
+    return await job.step('ship', () =>
+      ran.push('ship') && job.attempt === 1 ? assert.fail('no truck') : 'shipped',
+    )
+  })
+  assert.equal(await resultOf(s), 'shipped')
+  assert.deepEqual(ran, ['charge', 'nothing', 'ship', 'ship'])
+  const charge = { count: 1, at: '1970-01-01T00:00:00.000Z' }
+  assert.deepEqual(seen, [charge, undefined, charge, undefined])
+})
+
+story('each step gets all attempts, and a retried dead letter keeps its steps', async (s) => {
+  const ran: string[] = []
+  let isBroken = true
+  const handler: Handler = async (job) => {
+    for (const name of ['a', 'b', 'c', 'd'])
+      await job.step(name, () => {
+        const isFirst = !ran.includes(name)
+        ran.push(name)
+        assert.ok(!isFirst && !(name === 'd' && isBroken))
+      })
+  }
+  await begin(s, handler, { attempts: 2 })
+  await s.untilState('a', 'dead')
+  isBroken = false
+  await s.complete(s.adder.jobs.retryDeadLetters())
+  await s.untilState('a', 'finished')
+  assert.equal(ran.join(''), 'aabbccddd')
+})
+
+story('a job sleeps through a restart and a deploy that adds, removes and reorders steps', async (s) => {
+  const ran: string[] = []
+  const step = (job: RunningJob<string>, name: string) => job.step(name, () => `${name}${ran.push(name)}`)
+  const old = await begin(s, async (job) => {
+    for (const name of ['reserve', 'audit', 'charge']) await step(job, name)
+    await job.sleep('cooling off', 3 * dayMs)
+  })
+  await s.untilState('a', 'sleeping')
+  await s.complete(old.stop())
+  s.cluster.crash(s.cluster.node(0))
+  await s.cluster.startAll()
+  await deploy(s, async (job) => {
+    const values = [await step(job, 'charge'), await step(job, 'check'), await step(job, 'reserve')]
+    await job.sleep('cooling off', 100 * dayMs)
+    return [...values, await step(job, 'ship')]
+  })
+  await s.skip(2 * dayMs)
+  assert.equal(await s.stateOf('a'), 'sleeping')
+  await s.skip(dayMs)
+  assert.deepEqual(await resultOf(s), ['charge3', 'check4', 'reserve1', 'ship5'])
+})
+
+story('a mistake with steps names its cause, and records nothing', async (s) => {
+  const never = (): never => assert.fail('it has run')
+  const mistakes: Record<string, [Handler, RegExp]> = {
+    twice: [
+      (job) => job.step('a', () => 1).then(() => job.step('a', never)),
+      /two steps of this job have the name a/,
+    ],
+    kind: [
+      (job) => (job.attempt === 1 ? job.step('a', () => 1).then(never) : job.sleep('a', 1)),
+      /this job has a step with the name a; give the new step another/,
+    ],
+    nested: [(job) => job.step('a', () => job.sleep('b', 1)), /sleep cannot be called within a step/],
+    unnamed: [(job) => job.step('', never), /step: the name must be a string of 1 to 256/],
+    large: [(job) => job.step('a', () => 'x'.repeat(70_000)), /the value of the step a has 70002 bytes/],
+    many: [
+      (job) => Promise.all(names('s', 1_001).map((name) => job.step(name, () => 1))),
+      /a job can have 1000 steps/,
+    ],
+    heavy: [
+      (job) => Promise.all(names('s', 20).map((name) => job.step(name, () => 'x'.repeat(60_000)))),
+      /the steps of a job can have 1048576 bytes together/,
+    ],
+    event: [(job) => job.waitForEvent('a', { timeout: 1 } as object), /waitForEvent has no field "timeout"/],
+  }
+  await deploy(s, (job) => mistakes[job.id]?.[0](job), { attempts: 2, backoffMs: 0 })
+  for (const [id, [, message]] of Object.entries(mistakes)) {
+    await s.complete(s.adder.jobs.add('', { id }))
+    await assert.rejects(resultOf(s, id), { code: 'job-failed', message })
+  }
+})
+
+story('commitStep changes its keys once, although its response is lost and its worker dies', async (s) => {
+  const count = async (keys: TransactionKeys): Promise<number> => {
+    const next = ((await keys.getJson<number>('count')) ?? 0) + 1
+    keys.putJson('count', next)
+    await keys.addJob(first.queue('receipts'), 'receipt')
+    let responseCount = 0
+    first.line.faults = { delayMs: () => 1, losesResponse: () => ++responseCount === 1 }
+    return next
+  }
+  const first = s.program('first')
+  await s.complete(s.adder.jobs.add('order', { id: 'a' }))
+  await s.complete(
+    first.jobs.work(
+      (job) =>
+        job
+          .commitStep('count', count)
+          .then(() => first.machine.kill())
+          .then(() => forever),
+      quiet,
+    ),
+  )
+  await s.cluster.until(() => !first.machine.isRunning, 'the worker dies')
+  await deploy(s, async (job) => [job.attempt, await job.commitStep('count', count)])
+  assert.deepEqual([await resultOf(s), await s.complete(s.adder.keys.getJson('count'))], [[2, 1], 1])
+  assert.deepEqual(await s.complete(s.adder.queue('receipts').counts()), { ...none, pending: 1 })
+})
+
+story('sleeping jobs hold no slot and no share of a limit, and wake at their time', async (s) => {
+  const { jobs } = s.adder
+  await s.complete(jobs.setConcurrency(1))
+  const startMs = s.nowMs
+  const wokenMs: number[] = []
+  await deploy(s, (job) => job.sleep('nap', 20_000).then(() => void wokenMs.push(s.nowMs - startMs)), {
+    timeoutMs: 1_000,
+    attempts: 1,
+  })
+  await s.add(names('job', 50))
+  await s.untilCounts({ ...none, delayed: 50 })
+  assert.equal((await s.complete(jobs.stats())).sleeping, 50)
+  await s.untilCounts(none)
+  assert.ok(wokenMs.length === 50 && wokenMs.every((ms) => ms >= 20_000 && ms < 22_000), String(wokenMs))
+})
+
+story('a job sleeps only when the steps beside its wait are recorded', async (s) => {
+  let runCount = 0
+  await begin(s, (job) =>
+    Promise.all([
+      job.sleep('short', 1_000),
+      job.sleep('long', 9_000),
+      job.step('slow', () => s.cluster.scheduler.wait(3_000).then(() => ++runCount)),
+    ]),
+  )
+  assert.deepEqual([await resultOf(s), runCount], [[null, null, 1], 1])
+})
+
+story('an event arrives before or after the wait, once, and not after the timeout', async (s) => {
+  const { jobs } = s.adder
+  const send = (id: string, value?: unknown) => s.complete(jobs.sendEvent(id, 'paid', value))
+  await s.complete(jobs.addAll(['early', 'later', 'late', 'empty'].map((id) => ({ id, data: id }))))
+  assert.deepEqual([await send('early', { cents: 1 }), await send('early', { cents: 2 })], [true, false])
+  await deploy(s, async (job) => {
+    const payment = await job.waitForEvent('paid', { timeoutMs: 10_000 })
+    await job.sleep('pack', 5_000)
+    return payment === undefined ? 'unpaid' : payment
+  })
+  await s.cluster.pass(2_000)
+  assert.deepEqual(
+    [await s.stateOf('later'), await send('later', 3), await send('empty')],
+    ['sleeping', true, true],
+  )
+  await s.cluster.pass(10_000)
+  assert.deepEqual(
+    [await s.stateOf('later'), await send('late', 4), await send('early', 5)],
+    ['finished', false, false],
+  )
+  const results = ['early', 'later', 'late', 'empty'].map((id) => jobs.result(id))
+  assert.deepEqual(await s.complete(Promise.all(results)), [{ cents: 1 }, 3, 'unpaid', null])
+  await assert.rejects(send('unknown'), { code: 'job-not-found' })
+})
+
+story('an event that arrives while its job runs is not missed', async (s) => {
+  await begin(s, async (job) => {
+    await job.step('ask', () => s.adder.jobs.sendEvent('a', 'answer', 42))
+    return await job.waitForEvent('answer')
+  })
+  assert.equal(await resultOf(s), 42)
+})
+
+story('a race of waits has the same winner in later runs, when all of them are done', async (s) => {
+  const { jobs } = s.adder
+  const winners: Record<string, string[]> = { sleep: [], event: [], children: [] }
+  await s.complete(jobs.addAll(Object.keys(winners).map((id) => ({ id, data: id }))))
+  const program = s.program('w')
+  const parts = program.queue('parts')
+  const handler: Handler = async (job) => {
+    const waits = [
+      job.waitForEvent('event').then(() => 'event'),
+      job.sleep('sleep', job.id === 'sleep' ? 1_000 : 5_000).then(() => 'sleep'),
+      job
+        .children('children', parts, [{ data: '', delayMs: job.id === 'children' ? 1_000 : 5_000 }])
+        .then(() => 'children'),
+    ]
+    winners[job.id]?.push(await Promise.race(waits))
+    await job.sleep('afterwards', 20_000)
+  }
+  await s.complete(Promise.all([parts.work(() => undefined), program.jobs.work(handler)]))
+  await s.cluster.pass(1_000)
+  await s.complete(jobs.sendEvent('event', 'event'))
+  await s.cluster.pass(5_000)
+  for (const id of ['sleep', 'children']) await s.complete(jobs.sendEvent(id, 'event'))
+  await s.untilCounts(none)
+  for (const [id, seen] of Object.entries(winners))
+    assert.ok(seen.length > 1 && seen.every((each) => each === id), `${id}: ${seen}`)
+})
+
+story('a job with steps goes on to its end before its replacement begins', async (s) => {
+  const events: string[] = []
+  await begin(s, async (job) => {
+    await job.step('begin', () => events.push(`${job.data} begins`))
+    await job.sleep('nap', 5_000)
+    events.push(`${job.data} ends`)
+  })
+  await s.untilState('a', 'sleeping')
+  await s.complete(s.adder.jobs.add('newer', { id: 'a', replace: true }))
+  await s.untilState('a', 'finished')
+  assert.deepEqual(events, ['order begins', 'order ends', 'newer begins', 'newer ends'])
+})
+
+story('a cancelled job records no further step', async (s) => {
+  const codes: unknown[] = []
+  await begin(s, async (job) => {
+    await s.adder.jobs.cancel('a')
+    await job.step('ship', () => 1).catch((error) => codes.push(error.code))
+    await job.sleep('nap', 1_000)
+  })
+  await s.cluster.pass(5_000)
+  assert.deepEqual([codes, await s.stateOf('a')], [['cancelled'], 'cancelled'])
+})
