@@ -288,7 +288,7 @@ groups:
             reached quorate.backlog.bytes.
       - alert: QuorateConsumersFallBehind
         expr: |-
-          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*",topic!~".*[.]jobs[.]delayed"}) > 1000
+          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"}) > 1000
           and sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"})
           > sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"} offset 10m)
         for: 15m
@@ -322,26 +322,6 @@ groups:
           summary: "The share group {{ $labels.consumergroup }} gives up records of {{ $labels.topic }}."
           description: >-
             Read them in the dead-letter topic of the group, fix the consumer, and publish them again.
-      - alert: QuorateDeadJobs
-        expr: max by (job, queue) (quorate_jobs_dead_letters) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: "The job queue {{ $labels.queue }} has {{ $value }} dead letters."
-          description: >-
-            "quorate jobs dead" lists them with their errors. Fix the cause, and run "quorate jobs retry" or "quorate jobs delete".
-      - alert: QuorateJobsWithoutWorkers
-        expr: >-
-          sum by (job, queue) (
-          (sum by (job, queue, priority) (quorate_jobs_waiting) > 0 and max by (job, queue, priority) (quorate_jobs_workers) == 0)
-          or (sum by (job, queue) (quorate_jobs_overdue) > 0 and max by (job, queue) (quorate_jobs_workers) == 0)
-          or (max by (job, queue) (quorate_jobs_due_schedules) > 0 and max by (job, queue) (quorate_jobs_workers) == 0))
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The job queue {{ $labels.queue }} has jobs that are due, and no worker."
-          description: >-
-            Start a worker. For jobs with a priority, it needs the keys of the queue. "quorate jobs waiting" and
-            "quorate jobs delayed" list the jobs, and "quorate jobs describe" the schedules.
       - alert: QuorateStreamRecordsLate
         expr: sum by (job, program) (increase(quorate_stream_late_records_total[10m])) > 0
         labels: { severity: warning }
@@ -364,6 +344,36 @@ groups:
           summary: "The webhook {{ $labels.webhook }} keeps failing."
           description: >-
             "quorate doctor" has the error. Repair the endpoint; then "quorate webhook replay" sends the dead letters again.
+
+  - name: quorate-jobs
+    rules:
+      - alert: QuorateDeadJobs
+        expr: max by (job, queue) (quorate_jobs_dead_letters) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The job queue {{ $labels.queue }} has {{ $value }} dead letters."
+          description: >-
+            "quorate jobs dead" lists them with their errors. Fix the cause, and run "quorate jobs retry" or "quorate jobs delete".
+      - alert: QuorateJobsWithoutWorkers
+        expr: |-
+          (max by (job, queue) (quorate_jobs_waiting) > 0 or max by (job, queue) (quorate_jobs_due_schedules) > 0)
+          and max by (job, queue) (quorate_jobs_workers) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job queue {{ $labels.queue }} has jobs that are due, and no worker."
+          description: >-
+            Start a worker, or read the log of its program. "quorate jobs waiting" lists the jobs, and "quorate jobs describe"
+            the schedules.
+      - alert: QuorateJobsNearQuota
+        expr: max by (job) (quorate_jobs_used_bytes / quorate_jobs_quota_bytes) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job queues of {{ $labels.job }} use {{ $value | humanizePercentage }} of their quota."
+          description: >-
+            When it is reached, no job can be added. "quorate jobs list" shows the large queues. Add workers, delete dead letters,
+            run "quorate jobs drain --finished", or raise --jobs-quota-bytes on all voters.
 
   - name: quorate-redis
     rules:

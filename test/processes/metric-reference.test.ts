@@ -16,8 +16,9 @@ interface Metric {
 
 /** A metric belongs to the first section whose pattern fits its name. */
 const sections: readonly (readonly [title: string, names: RegExp])[] = [
+  ['Job queues', /^quorate_jobs/],
   ['Keys and etcd clients', /mvcc|grpc|quota|^quorate_(leases|sessions|range)/],
-  ['Topics and Kafka clients', /^kafka_|^quorate_(topic|share|webhook|schema|jobs|stream)/],
+  ['Topics and Kafka clients', /^kafka_|^quorate_(topic|share|webhook|schema|stream)/],
   ['Redis data and clients', /redis_/],
   ['Disk and log', /disk|wal|scrub|^quorate_(backup|damage|unrepaired|incomplete|low_water|durable)/],
   ['Members and placement', /^etcd_|^quorate_(member|peer|ready|coordinator|term|groups|node|move)/],

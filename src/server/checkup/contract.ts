@@ -79,6 +79,8 @@ export interface NodeFacts {
   /** `quotaBytes` 0: no quota. */
   readonly store: { readonly usedBytes: number; readonly quotaBytes: number }
   readonly schemas?: NodeFacts['store']
+  /** Only members of the core tell. */
+  readonly jobs?: NodeFacts['store'] | undefined
   /** Only with a schedule. Without a backup, `ageMs` is that of the schedule. `problem`: why the last save has failed. */
   readonly backup?: {
     readonly ageMs: number

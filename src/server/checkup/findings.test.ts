@@ -217,6 +217,11 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
     'warning quota n1',
   ],
   [
+    'the job queues near their quota',
+    { n1: { with: { jobs: { usedBytes: 81, quotaBytes: 100 } } } },
+    'warning jobs-quota n1',
+  ],
+  [
     'the schema registry near its limit',
     { n1: { with: { schemas: { usedBytes: 81, quotaBytes: 100 } } } },
     'warning schemas n1',

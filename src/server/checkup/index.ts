@@ -26,6 +26,6 @@ export type {
   ProcessRestarts,
 } from './contract.ts'
 export { findingsOf } from './findings.ts'
-export { isBackupOverdue, syncCountMin } from './node-rules.ts'
+export { isBackupOverdue, sizeText, syncCountMin } from './node-rules.ts'
 export { factsOfProcesses } from './process-facts.ts'
 export { obstaclesToStop, verdictOnStop } from './stop-rules.ts'

@@ -174,7 +174,7 @@ function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable
   }
 }
 
-function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Own> {
+function* aboutSpace({ volume, budget, store, schemas, jobs }: NodeFacts): Iterable<Own> {
   const remedy =
     'Enlarge the disk or --disk-budget, delete topics, records or Redis data, or add data nodes. ' +
     'Retention frees only closed segments.'
@@ -196,6 +196,15 @@ function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Ow
       check: 'quota',
       problem: `The keys use ${sizeText(store.usedBytes)} of their quota of ${sizeText(store.quotaBytes)}.`,
       remedy: 'Delete keys, or raise --quota-backend-bytes.',
+    }
+  if (jobs !== undefined && jobs.usedBytes > quotaShareMax * jobs.quotaBytes)
+    yield {
+      level: 'warning',
+      check: 'jobs-quota',
+      problem: `The job queues use ${sizeText(jobs.usedBytes)} of their quota of ${sizeText(jobs.quotaBytes)}.`,
+      remedy:
+        '"quorate jobs list" shows where. Add workers, delete dead letters, run "quorate jobs drain --finished", or raise ' +
+        '--jobs-quota-bytes.',
     }
   if (schemas !== undefined && schemas.usedBytes > quotaShareMax * schemas.quotaBytes)
     yield {
@@ -261,7 +270,7 @@ function slowShareOf(counts: readonly number[]): number {
   return sum(counts) < syncCountMin ? 0 : sum(counts.slice(Math.log2(syncMsMax) + 1)) / sum(counts)
 }
 
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const mebibytes = bytes / 2 ** 20
   return mebibytes < 10_240 ? `${Math.floor(mebibytes)} MiB` : `${Math.floor(mebibytes / 1_024)} GiB`
 }

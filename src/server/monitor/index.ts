@@ -4,10 +4,10 @@
  *
  * Files in reading order:
  * - `monitor`, `status`, `status-http`, `probes`, `stop-probe`, `http-listener`: the data, its HTTP routes, and their ports.
- * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `library-metrics`, `placement-metrics`, `health-metrics`,
- *   `damage`: the metric families, in the format of `metric-text`.
- * - `instruments`, `loop-lag`, `recent-syncs`, `operation-counts`, `open-transactions`, `topic-measures`, `job-measures`,
- *   `schedule-measures`, `slow-calls`, `growing-sum`: measurements.
+ * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `job-metrics`, `stream-metrics`, `placement-metrics`,
+ *   `health-metrics`, `damage`: the metric families, in the format of `metric-text`.
+ * - `instruments`, `loop-lag`, `recent-syncs`, `operation-counts`, `open-transactions`, `topic-measures`, `slow-calls`,
+ *   `growing-sum`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  * - `process-reports`: the RPC with which a main process collects the metrics and the status of its role processes.
  * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.

@@ -133,7 +133,11 @@ function storageFamilies({ status, keys, operations, instruments }: Measured): F
     gauge('etcd_debugging_mvcc_watcher_total', 'Open watchers.', core.watchers),
     gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.', core.watchStreams),
     gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store including free pages.', store.total),
-    gauge('etcd_mvcc_db_total_size_in_use_in_bytes', 'Size of the store without free pages.', store.used),
+    gauge(
+      'etcd_mvcc_db_total_size_in_use_in_bytes',
+      'Size of the store without free pages and jobs.',
+      store.used,
+    ),
     gauge('etcd_server_quota_backend_bytes', 'Maximum size of the store; absent without a quota.', quota),
     counter('etcd_disk_wal_fsync_count', 'Durable writes of the log.', log.durableWrites),
     histogram(

@@ -15,8 +15,7 @@ import { clockFamily, peerFamilies, readinessFamily, readinessOf, restartFamily 
 import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
-import { measureQueues } from './job-measures.ts'
-import { libraryFamilies, queueFamilies } from './library-metrics.ts'
+import { JobMetrics } from './job-metrics.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { type Family, metricText, withoutNames } from './metric-text.ts'
 import { nodeFamilies } from './metrics.ts'
@@ -27,11 +26,11 @@ import { ProbeCounts } from './probes.ts'
 import { ProcessReports } from './process-reports.ts'
 import { RecentSyncs } from './recent-syncs.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
-import { countDueSchedules } from './schedule-measures.ts'
 import { schemaFamilies } from './schema-metrics.ts'
 import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
 import { plain, type StatusSource } from './status-http.ts'
+import { streamFamilies } from './stream-metrics.ts'
 import { TopicMeasures } from './topic-measures.ts'
 import { topicFamilies, transactionFamily, webhookFamilies, webhookProblemFamily } from './topic-metrics.ts'
 import { Volume } from './volume.ts'
@@ -59,6 +58,8 @@ export class ServerMonitor implements StatusSource {
   readonly volume: Volume
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
+  /** Undefined outside the core. */
+  readonly #jobs: JobMetrics | undefined
   readonly #operations: OperationCounts
   readonly #processes: ProcessReports
   readonly #lag: LoopLagWindow
@@ -72,6 +73,8 @@ export class ServerMonitor implements StatusSource {
     this.#parts = parts
     this.health = wired.health
     this.#topics = new TopicMeasures(wired.broker, time, () => wired.served?.kafka)
+    const leadsKeys = (): boolean => wired.node.group.isSettledLeader
+    this.#jobs = wired.isDataMember ? undefined : new JobMetrics({ jobs: wired.jobs, time, leadsKeys })
     this.#operations = new OperationCounts(wired.core)
     this.#processes = new ProcessReports({
       rpc: wired.cluster.rpc,
@@ -112,6 +115,7 @@ export class ServerMonitor implements StatusSource {
     const leader = cluster.coreCalls?.isLost ? noNode : own.leader
     const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
     const damage = damageOf(wired)
+    const { total, used, jobs } = backend.sizeBytes()
     const problems = [
       ...group.problems,
       ...(wired.redis?.problems ?? []),
@@ -130,7 +134,7 @@ export class ServerMonitor implements StatusSource {
       failedProposals: wired.failedProposals,
       log: node.log.gauges,
       ...damage,
-      store: { ...backend.sizeBytes(), quota: wired.quota.bytes },
+      store: { total, used: used - jobs, quota: wired.quota.bytes },
       core: { revision: core.revision, compactRevision: core.compactRevision, ...core.counts },
       topics: this.#topics.counts(),
       ...(redis && {
@@ -202,19 +206,10 @@ export class ServerMonitor implements StatusSource {
     const { instruments, wired } = this.#parts
     const { redis, webhooks } = wired.served ?? {}
     const measured = await this.#topics.read()
-    const memberCount = (group: string): number | undefined => wired.served?.kafka.shareMemberCount(group)
-    const { time } = wired.platform
-    const leadsKeys = !wired.isDataMember && wired.node.group.isSettledLeader
-    const dueScheduleCount = (queue: string): Promise<number | undefined> | undefined =>
-      leadsKeys ? countDueSchedules({ core: wired.core, time }, queue) : undefined
-    const queues = await measureQueues(
-      { broker: wired.broker, time, memberCount, dueScheduleCount },
-      measured,
-    )
     const ofTopics = [
       ...topicFamilies(measured),
-      ...libraryFamilies(measured),
-      ...queueFamilies(queues),
+      ...streamFamilies(measured.committed),
+      ...((await this.#jobs?.families()) ?? []),
       transactionFamily(openTransactionsOf(wired)),
       ...webhookFamilies(webhooks?.counts ?? new Map()),
       webhookProblemFamily(webhooks?.problems() ?? new Map()),

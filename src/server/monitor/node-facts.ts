@@ -1,5 +1,6 @@
 // What a node tells `quorate doctor` about itself.
 import type { Address } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { storedBytesMax, usageOf } from '../../schemas/registry-usage/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
@@ -30,6 +31,7 @@ export async function nodeFactsOf(
     monitor.volume.read(volumeMsMax),
     wired.platform.certificateEnds?.(),
   ])
+  const jobs = wired.isDataMember ? undefined : await jobUsageOf(wired)
   const status = monitor.status()
   const { group, store, budget, log, redis, redisDatabases: databases } = status
   const tlsProblem = await wired.platform.tlsProblem?.()
@@ -53,6 +55,7 @@ export async function nodeFactsOf(
     ...(budget.disk && { budget: budget.disk }),
     store: { usedBytes: store.used, quotaBytes: store.quota },
     schemas: { usedBytes: usageOf(wired.catalog).bytes, quotaBytes: storedBytesMax },
+    jobs,
     ...(wired.backupSchedule && { backup: wired.backupSchedule.status() }),
     syncCounts: log.writeTimes.counts,
     recentSyncCounts: monitor.syncs.read(),
@@ -78,6 +81,16 @@ export async function nodeFactsOf(
     unfinishedRestores:
       !wired.isDataMember && wired.node.group.isSettledLeader ? wired.broker.restores.unfinished : [],
     unscrapedMs: config.metricsAddresses.length === 0 ? undefined : monitor.unscrapedMs,
+  }
+}
+
+/** Undefined while a snapshot replaces the state. */
+async function jobUsageOf({ jobs }: WiredNode): Promise<NodeFacts['jobs']> {
+  try {
+    return await jobs.readLocally(({ usedBytes }) => ({ usedBytes, quotaBytes: jobs.quotaBytes }))
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return undefined
   }
 }
 

@@ -22,7 +22,7 @@ const ownMetrics = [
   /^quorate_(?:wal|loop_lag|node|moved|damage|scrub|unrepaired|incomplete|peer|abandoned|oidc|tls)_/,
 ]
 const metricsOfRole = {
-  kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook|jobs|stream)_)/,
+  kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook|stream)_)/,
   redis: /^(?:redis_|quorate_redis_)/,
 }
 const mainIsUp = { labels: { process: mainProcessName }, value: 1 }

@@ -30,6 +30,7 @@ export interface ServerStatus {
   /** Groups whose log on this node may lack entries after damage. */
   readonly incompleteGroups?: readonly number[]
   /** In bytes. `quota` 0: no quota. */
+  /** `used` is what counts against `quota`, so it leaves out free pages and jobs. */
   readonly store: { readonly total: number; readonly used: number; readonly quota: number }
   readonly core: {
     readonly revision: number

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { GrowingSum } from './growing-sum.ts'
-import { libraryFamilies } from './library-metrics.ts'
+import { streamFamilies } from './stream-metrics.ts'
 import { metricText } from './metric-text.ts'
 import type { MeasuredTopics } from './topic-measures.ts'
 import { topicFamilies } from './topic-metrics.ts'
@@ -70,22 +70,17 @@ test('the metrics for topics have the names and labels that dashboards for Kafka
   assert.deepEqual(samplesOf(measured, 'duplicate'), ['quorate_topic_duplicate_batches_total 4'])
 })
 
-test('the topics of queues and the checkpoints of streams have metrics of their own', () => {
+test('the checkpoints of streams have metrics of their own', () => {
   const checkpoint = (late: number): string =>
     `{"quorateStreams":1,"program":"p","late":${late},"deadLetters":1}`
-  const offsets = [0, 1].map((partition) => ({ topic: 'mails.jobs.dead', partition, start: 2, end: 5 }))
   const committed = [checkpoint(3), checkpoint(4), '"late":9,"deadLetters":9'].map((metadata) => ({
     group: 'shop',
     partition: 'id-0',
     offset: 0,
     metadata,
   }))
-  const families = libraryFamilies({
-    offsets: [...measured.offsets, ...offsets],
-    committed,
-  })
+  const families = streamFamilies(committed)
   assert.deepEqual(metricText(families).match(/^q.*/gm), [
-    'quorate_jobs_dead_letters{queue="mails"} 6',
     'quorate_stream_late_records_total{program="shop"} 7',
     'quorate_stream_dead_letters_total{program="shop"} 2',
   ])

@@ -62,14 +62,15 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   DeadLetters: { kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total: '0+1' },
   DeadJobs: { quorate_jobs_dead_letters: '1+0' },
   JobsWithoutWorkers: {
-    'quorate_jobs_overdue queue="a"': '1+0',
-    'quorate_jobs_workers queue="a",priority="normal"': '0+0',
-    'quorate_jobs_waiting queue="b",priority="high"': '1+0',
-    'quorate_jobs_workers queue="b",priority="high"': '0+0',
-    'quorate_jobs_workers queue="b",priority="normal"': '1+0',
-    'quorate_jobs_due_schedules queue="c"': '1+0',
-    'quorate_jobs_workers queue="c",priority="normal"': '0+0',
+    'quorate_jobs_waiting queue="a",priority="high"': '1+0',
+    'quorate_jobs_waiting queue="a",priority="normal"': '0+0',
+    'quorate_jobs_workers queue="a"': '0+0',
+    'quorate_jobs_due_schedules queue="b"': '1+0',
+    'quorate_jobs_workers queue="b"': '0+0',
+    'quorate_jobs_waiting queue="c",priority="normal"': '1+0',
+    'quorate_jobs_workers queue="c"': '1+0',
   },
+  JobsNearQuota: { quorate_jobs_used_bytes: '81+0', quorate_jobs_quota_bytes: '100+0' },
   StreamRecordsLate: { quorate_stream_late_records_total: '0+1' },
   StreamDeadLetters: { quorate_stream_dead_letters_total: '0+1' },
   WebhookFails: { quorate_webhook_failing: '1+0' },
@@ -79,7 +80,7 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
 }
 /** The causes that raise their alert more than once. */
-const alertCounts: Readonly<Record<string, number>> = { JobsWithoutWorkers: 3 }
+const alertCounts: Readonly<Record<string, number>> = { JobsWithoutWorkers: 2 }
 /** What the cluster raises, in the order of its troubles. Its backup store is absent from the start. */
 const raised = {
   atFirst: ['AccessControlOff', 'BackupFailing', 'CertificateExpires'],
