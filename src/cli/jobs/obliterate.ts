@@ -1,64 +1,53 @@
 /**
- * Deletes a queue. Its statuses go before its topics, which cancels their jobs, and the keys that name its topics go last. So
- * after an interruption no status tells of a job that is gone, and another run finds the rest.
+ * Deletes a queue. Its topic for producers and what an earlier release has left go first, and its jobs last. So a missing
+ * permission removes no job, and after an interruption another run finds the rest.
  */
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import {
-  checkDeletion,
-  deleteGroup,
-  deleteTopic,
-  describeShareGroup,
-  type KafkaClient,
-} from '../../kafka/client/index.ts'
-import {
-  prioritiesIn,
-  QueueKeys,
-  queueNames,
-  topicsOfQueue,
-  type UsedPriorities,
-} from '../../kafka/jobs/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { orThrow, topicOfQueue } from '../../etcd/job-service/index.ts'
+import { deleteGroup, deleteTopic, type KafkaClient, listGroups } from '../../kafka/client/index.ts'
+import { jobPortOf } from '../../sdk/client/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
-import type { KeyArguments } from '../shared/key-arguments.ts'
 import { printResult } from '../shared/output.ts'
 import { openKafkaClient } from '../topics/kafka-client.ts'
+import { noQueueError, type QueueCalls } from './queue-calls.ts'
 
 /** A larger deletion would delay the writes of other clients. */
 const keysPerStep = 5_000
+/** The topics of a queue, and their share groups, end with these. The topic for producers is the last. */
+const suffixes = ['.high', '.low', '.delayed', '.dead', '']
+/** Repeating the operation does no harm. */
+const noSession = { id: 0n, request: 0 }
 
-export async function runObliterate(client: Client, args: KeyArguments): Promise<void> {
+export async function runObliterate(calls: QueueCalls): Promise<void> {
+  const { client, args } = calls
   const name = args.name('the queue')
-  const kafka = await openKafkaClient(args)
-  await obliterate(client, kafka, name).finally(() => kafka.close())
+  const topic = topicOfQueue(name)
+  const [queue] = (await calls.read('describe', { queue: name, withSettings: false, keysMax: 0 })).queues
+  if (queue === undefined && (await client.count(`${topic}/`)) === 0) throw noQueueError(name)
+  if (queue !== undefined && queue.workers > 0)
+    throw new QuorateError(
+      'invalid-argument',
+      `queue ${name} has workers; stop them first. One that was killed counts for 30 seconds`,
+    )
+  if (queue?.hasTopics) {
+    // This tries the permission for the keys, and deletes nothing: no key has the prefix itself as its name.
+    await client.delete(`${topic}/`)
+    const kafka = await openKafkaClient(args)
+    await deleteTopics(kafka, topic).finally(() => kafka.close())
+  }
+  await deleteKeys(client, `${topic}/`)
+  const wait = { signal: undefined, timeoutMs: args.timeoutMs }
+  const operation = { kind: 'obliterate', obliterate: { queue: name } } as const
+  orThrow((await jobPortOf(client).write([operation], noSession, wait))[0])
   printResult(args, `deleted queue ${name}`, { name, isDeleted: true })
 }
 
-async function obliterate(client: Client, kafka: KafkaClient, name: string): Promise<void> {
-  const topics = topicsOfQueue(name)
-  const keys = new QueueKeys({ runTransaction: (work) => client.runTransaction(work) }, topics)
-  if ((await client.count(keys.prefix)) === 0 && !(await queueNames(kafka)).includes(name))
-    throw new QuorateError('topic-not-found', `there is no queue ${name}`)
-
-  const ready = prioritiesIn(await keys.get<UsedPriorities>(keys.priorities)).map((each) => topics[each])
-  const described = await Promise.all(
-    [topics.delayed, ...ready].map((each) => describeShareGroup(kafka, each)),
-  )
-  const groups = described.flatMap((group) => group ?? [])
-  if (groups.some(({ members }) => members.length > 0))
-    throw new QuorateError(
-      'invalid-argument',
-      `queue ${name} has workers; stop them first. One that was killed counts for 45 seconds`,
-    )
-
-  // These steps try each permission, and remove no job: no key has the prefix itself as its name, and without its group a job
-  // at most runs again.
-  const names = [...ready, topics.dead, topics.delayed]
-  for (const topic of names) await unlessMissing(checkDeletion(kafka, [topic]))
-  await client.delete(keys.prefix)
-  for (const group of groups) await deleteGroup(kafka, group.name)
-
-  await deleteKeys(client, keys.ids)
-  for (const topic of names) await unlessMissing(deleteTopic(kafka, topic))
-  await deleteKeys(client, keys.prefix)
+async function deleteTopics(kafka: KafkaClient, topic: string): Promise<void> {
+  const names = suffixes.map((suffix) => topic + suffix)
+  const among = (all: readonly { readonly name: string }[]): string[] =>
+    names.filter((name) => all.some((each) => each.name === name))
+  for (const group of among(await listGroups(kafka))) await deleteGroup(kafka, group)
+  for (const name of among(await kafka.topics())) await deleteTopic(kafka, name)
 }
 
 async function deleteKeys(client: Client, prefix: string): Promise<void> {
@@ -68,13 +57,5 @@ async function deleteKeys(client: Client, prefix: string): Promise<void> {
     if (first === undefined || last === undefined) return
     await client.delete(first, { rangeEnd: Uint8Array.of(...last, 0) })
     after = last
-  }
-}
-
-async function unlessMissing(callOnTopic: Promise<void>): Promise<void> {
-  try {
-    await callOnTopic
-  } catch (error) {
-    if (!isQuorateError(error, 'topic-not-found')) throw error
   }
 }

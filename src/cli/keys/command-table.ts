@@ -1,5 +1,5 @@
-import { listedStates } from '../../kafka/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
+import { stateNames } from '../../server/job-reports/index.ts'
 import { accessCommand } from '../access/auth-calls.ts'
 import * as roles from '../access/role-commands.ts'
 import * as users from '../access/user-commands.ts'
@@ -8,7 +8,10 @@ import { runLog } from '../inspect/log-commands.ts'
 import { withUpgradeAdvice } from '../inspect/mixed-releases.ts'
 import { runStatus } from '../inspect/status.ts'
 import * as jobs from '../jobs/jobs.ts'
+import * as jobLists from '../jobs/lists.ts'
 import { runObliterate } from '../jobs/obliterate.ts'
+import { QueueCalls } from '../jobs/queue-calls.ts'
+import * as queues from '../jobs/queues.ts'
 import { membersFlags, runMembers } from '../members/member-commands.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../members/placement-commands.ts'
 import * as schemas from '../schemas/schemas.ts'
@@ -50,25 +53,29 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lease revoke', withClient({}, leases.runRevoke)],
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
-  ['jobs list', withClient({}, jobs.runList)],
-  ['jobs stats', withClient({}, jobs.runStats)],
-  ['jobs describe', withClient({}, jobs.runDescribe)],
-  ...listedStates.map((state): [string, KeyCommand] => [
+  ['jobs list', withQueues({}, queues.runList)],
+  ['jobs stats', withQueues({}, queues.runStats)],
+  ['jobs describe', withQueues({}, queues.runDescribe)],
+  ['jobs keys', withQueues({ limit: text }, queues.runKeys)],
+  ...stateNames.map((state): [string, KeyCommand] => [
     `jobs ${state}`,
-    withClient({ limit: { type: 'string' } }, (client, args) => jobs.runJobs(client, args, state)),
+    withQueues({ limit: text, ...(state === 'dead' && { stacks: isSet }) }, (calls) =>
+      jobLists.runJobs(calls, state),
+    ),
   ]),
-  ['jobs drain', withClient({ delayed: isSet }, jobs.runDrain)],
-  ['jobs obliterate', withClient({}, runObliterate)],
-  ['jobs concurrency', withClient({}, jobs.runConcurrency)],
-  ['jobs dead', withClient({ stacks: isSet }, jobs.runDead)],
-  ['jobs retry', withClient({ all: isSet }, jobs.runRetry)],
-  ['jobs delete', withClient({ all: isSet }, jobs.runDelete)],
-  ['jobs pause', withClient({}, (client, args) => jobs.runPause(client, args, true))],
-  ['jobs resume', withClient({}, (client, args) => jobs.runPause(client, args, false))],
-  ['jobs get', withClient({}, jobs.runGet)],
-  ['jobs wait', withClient({}, jobs.runWait)],
-  ['jobs postpone', withClient({ for: { type: 'string' } }, jobs.runPostpone)],
-  ['jobs cancel', withClient({}, jobs.runCancel)],
+  ['jobs drain', withQueues({ delayed: isSet, finished: isSet }, queues.runDrain)],
+  ['jobs obliterate', withQueues({}, runObliterate)],
+  ['jobs concurrency', withQueues({}, queues.runConcurrency)],
+  ['jobs retry', withQueues({ all: isSet }, (calls) => jobs.runRemoval(calls, 'retried'))],
+  ['jobs delete', withQueues({ all: isSet }, (calls) => jobs.runRemoval(calls, 'deleted'))],
+  ['jobs pause', withQueues({}, (calls) => queues.runPause(calls, true))],
+  ['jobs resume', withQueues({}, (calls) => queues.runPause(calls, false))],
+  ['jobs show', withQueues({}, jobLists.runShow)],
+  ['jobs children', withQueues({ limit: text }, jobLists.runChildren)],
+  ['jobs get', withQueues({}, jobs.runGet)],
+  ['jobs wait', withQueues({}, jobs.runWait)],
+  ['jobs postpone', withQueues({ for: text }, jobs.runPostpone)],
+  ['jobs cancel', withQueues({}, jobs.runCancel)],
   ['schemas list', { flags: registryFlags, run: schemas.runList }],
   ['schemas describe', { flags: registryFlags, run: schemas.runDescribe }],
   ['schemas get', { flags: registryFlags, run: schemas.runGet }],
@@ -114,6 +121,10 @@ function withClient(flags: Flags, run: (client: Client, args: KeyArguments) => P
       }
     },
   }
+}
+
+function withQueues(flags: Flags, run: (calls: QueueCalls) => Promise<void>): KeyCommand {
+  return withClient(flags, (client, args) => run(new QueueCalls(client, args)))
 }
 
 /** `args` are those after the command's name. */

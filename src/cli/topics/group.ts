@@ -16,7 +16,6 @@ import {
   positionsAt,
   type ShareGroup,
 } from '../../kafka/client/index.ts'
-import { refuseGroupOfQueue } from '../../kafka/jobs/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
@@ -93,7 +92,6 @@ export async function runReset(client: KafkaClient, args: ClientArguments): Prom
   if (topic === undefined || to === undefined)
     throw new QuorateError('flag-invalid', '--topic and --to are needed')
   const start = parseStart(to, client.time.wallMs())
-  await refuseGroupOfQueue(client, name)
   const partitions = await partitionsOf(client, topic, args.count('partition', 0))
   const positions = await positionsAt(client, partitions, start)
   const group = await describeGroup(client, name)
@@ -129,7 +127,6 @@ export async function runConfigure(client: KafkaClient, args: ClientArguments): 
 
 export async function runDelete(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the group')
-  await refuseGroupOfQueue(client, name)
   await deleteGroup(client, name)
   if (args.isJson) printJson({ name, isDeleted: true })
   else print(`deleted group ${name}\n`)

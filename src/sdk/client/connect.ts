@@ -1,10 +1,11 @@
 import type { Address } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
+import { assert, QuorateError } from '../../base/util/index.ts'
 import { tokenLoginName } from '../../cluster/auth/index.ts'
 import { type RemoteRegistry, readRegistryUrls, registryOfMembers } from '../../schemas/client/index.ts'
 import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
 import { Calls, createQuietTime, createVersions, Holdings, lazyMessaging } from '../embedded/index.ts'
+import type { JobPort } from '../jobs/index.ts'
 import type { Messaging, SaslMechanism } from '../messaging/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
 import type { BrokerRoute } from '../topics/index.ts'
@@ -100,6 +101,12 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const keys = Object.assign(store, recipes)
   const messaging = lazyMessaging({ route, registry, calls, time, keys, jobPort }, holdings)
   return Object.assign(keys, redisCalls, { ...messaging, channel })
+}
+
+/** Returns the calls of quorate.Jobs on the connection of a client from `connect`. */
+export function jobPortOf(client: Client): JobPort {
+  assert(client instanceof RemoteStore, 'connect has made the client')
+  return RemoteStore.partsOf(client).jobPort
 }
 
 function connectToBrokers(settings: Settings): BrokerClient {

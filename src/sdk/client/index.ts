@@ -23,7 +23,7 @@
  *
  * Sources: grpc/doc/PROTOCOL-HTTP2.md, RFC 9113, and the documentation of the etcd v3 API.
  */
-export { type Addresses, type BrokerClient, type ClientOptions, connect } from './connect.ts'
+export { type Addresses, type BrokerClient, type ClientOptions, connect, jobPortOf } from './connect.ts'
 export { type ClientTlsOptions, dial } from './dial.ts'
 export {
   findAddresses,
