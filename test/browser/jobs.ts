@@ -19,6 +19,12 @@ const markup = {
   error: '<script>x()</script>',
   schedule: '<b>nightly</b>',
 }
+/** The longest id, key and name. */
+const long = { id: 'i'.repeat(256), key: 'k'.repeat(256), queue: 'q'.repeat(236) }
+const list = '[aria-label="List of jobs"] tbody'
+const jobs = '[aria-label="Jobs of the queue"]'
+const markupCount = "document.querySelectorAll('main :is(img, b, i, script)').length"
+const actionCount = "document.querySelectorAll('main .danger').length"
 const ids = "[...document.querySelectorAll('.job-id')].map((id) => id.textContent).join()"
 
 if (chromium === undefined) test('job queues in Chromium', (t) => t.skip('there is no Chromium'))
@@ -57,21 +63,39 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     return processes.nodes.find(({ name }) => name === found?.name) ?? assert.fail('there is no follower')
   }
 
-  /** Opens the letter in this row, and does something with it. */
-  async function repair(row: number, verb: string): Promise<void> {
-    const letter = `.records li:nth-child(${row}) details`
-    await tab.until(`document.querySelector('${letter}').open = true`)
-    await visitor.click(verb, letter)
+  /** Opens a letter from the list, does something with it, and goes back. */
+  async function repair(id: string, verb: string, outcome: RegExp): Promise<void> {
+    await visitor.click(id, list)
+    await visitor.click(verb, '[aria-label=Job]')
     await visitor.click(`${verb} the job`)
+    await visitor.shows('[aria-label=Job]', outcome)
+    await tab.read('history.back()')
+  }
+
+  /** Nothing is wider than a phone, so every column shows without scrolling. */
+  async function assertFitsPhone(name: string): Promise<void> {
+    await visitor.picture(name)
+    await tab.show({ width: 360, height: 1800, isDark: true })
+    const isHidden =
+      '(one) => one.getBoundingClientRect().right > 360 || one.scrollWidth > one.clientWidth + 1'
+    const all =
+      "[...document.querySelectorAll('html, main :is(.table, tbody th, td, dd, pre, button, .step)')]"
+    await visitor.picture(`${name}-phone`)
+    assert.deepEqual(
+      await tab.read(`${all}.filter(${isHidden}).map((one) => one.outerHTML.slice(0, 80))`),
+      [],
+    )
+    await tab.show({ width: 1280, height: 1000 })
   }
 
   async function addLetters(name: string, jobIds: readonly string[], concurrency: number): Promise<void> {
     const queue = client.jobs<string>(name)
     const fail = (): never => assert.fail(new Error(markup.error, { cause: new Error('refused') }))
-    for (const id of jobIds) await queue.add(markup.data, { id })
+    const { dead } = await queue.stats()
+    await queue.addAll(jobIds.map((id) => ({ id, data: markup.data })))
     await using _ = await queue.work(fail, { attempts: 1, concurrency, onError: () => undefined })
     await eventually('dead letters', async () => {
-      assert.deepEqual(await queue.counts(), { pending: 0, delayed: 0, dead: jobIds.length })
+      assert.equal((await queue.stats()).dead, dead + jobIds.length)
       return true
     })
   }
@@ -101,27 +125,30 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await mails().addAll([{ data: 'now' }, { data: 'later', delayMs: 3_600_000 }])
     await mails().setRateLimit({ count: 5, perMs: 1_000 })
     await mails().schedule(markup.schedule, 'report', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
-    await visitor.shows('tbody', /imports running 0 0 230 – – 0 0 0 mails stalled 1 1 5 \d+ s 5 in 1 s 0 0 0/)
-    await visitor.picture('queues')
+    await mails().schedule('daily', 'report', { everyMs: 86_400_000 })
+    await visitor.shows(
+      'thead',
+      /Queue State Waiting Delayed Running Sleeping Finished Cancelled Dead Workers/,
+    )
+    await visitor.shows('tbody', /imports running (0 ){6}230 0 – mails stalled 1 1 (0 ){4}5 0 \d+ s/)
+    await visitor.shows('main', /Start a worker for it.* All queues use \d+ kB of their quota of 2.1 GB/)
     await visitor.click('mails')
+    await visitor.shows('.facts', /Rate limit 5 per second/)
     await visitor.shows(
       '[aria-label=Schedules]',
-      /<b>nightly<.b> 30 2 \* \* \* in Europe.Berlin last – \d{4}-/,
+      /<b>nightly<.b> 30 2 \* \* \* in Europe.Berlin last – \d{4}-.* daily every day /,
     )
+    await visitor.click('dead', jobs)
     await tab.until(`${ids} === '${markup.id},b,c,d,e'`)
-    await visitor.click('', '.records')
+    assert.deepEqual([await tab.read(markupCount), await tab.read(actionCount)], [0, 0])
+    await assertFitsPhone('queue')
+    await visitor.click(markup.id)
     await visitor.shows(
-      '[aria-label=Error]',
+      '[aria-label="Stack of the last error"]',
       /^Error: <script>x\(\)<.script> at .* Caused by: Error: refused/,
     )
     await visitor.shows('[aria-label=Data]', /^"<img src=x>"$/)
-    assert.equal(await tab.read("document.querySelectorAll('main :is(img, b, i, script, button)').length"), 0)
-    await tab.show({ width: 360, height: 900, isDark: true })
-    assert.equal(await tab.read('document.documentElement.scrollWidth'), 360)
-    await visitor.picture('queue-phone')
-    await tab.show({ width: 1280, height: 1000 })
-    await visitor.click('Show its record')
-    await visitor.shows('[aria-label=Records]', /"<img src=x>"/)
+    assert.deepEqual([await tab.read(markupCount), await tab.read(actionCount)], [0, 0])
     await visitor.visit('#search?q=MAIL')
     await visitor.shows('[aria-label=Jobs]', /Jobs mails/)
     await visitor.visit('#queue/mail')
@@ -144,71 +171,115 @@ async function testJobs(tab: BrowserTab): Promise<void> {
       return '<img src=y>'
     })
     await reported.promise
-    await exports.addAll(Array.from({ length: 30 }, (_, i) => ({ id: `w${i}`, data: 'plain' })))
+    await exports.addAll(Array.from({ length: 60 }, (_, i) => ({ id: `w${i}`, data: 'plain' })))
     await exports.add('urgent', { id: 'urgent', priority: 'high' })
-    await exports.add('tomorrow', { id: 'tomorrow', delayMs: 86_400_000 })
-    const list = '[aria-label="List of jobs"] tbody'
-    const enter = (label: string, value: string, event: string): Promise<unknown> =>
-      tab.read(`{
-        const field = document.querySelector('[aria-label="${label}"]')
-        field.value = ${JSON.stringify(value)}
-        field.dispatchEvent(new Event('${event}'))
-      }`)
+    await exports.add('next week', { id: 'later', delayMs: 7 * 86_400_000 })
+    await exports.add('tomorrow', { id: 'sooner', delayMs: 86_400_000 })
     await visitor.visit('#queue/exports')
     await visitor.shows(
       '.facts',
-      /running Pending 32 Delayed 1 .* Running 1 of at most 1 Overdue 0 Workers 1/,
+      /running Waiting 61 Delayed 2 Running 1 .* Workers 1 .* Concurrency at most 1/,
     )
-    await visitor.shows(list, /^ ?urgent high .* 0 – "urgent" w0 normal .* w23 normal [^w]*$/)
-    await visitor.click('Next jobs')
-    await visitor.shows(list, /^ ?w24 normal .* w29 /)
-    await enter('Which jobs', 'delayed', 'change')
-    await visitor.shows(list, /^ ?tomorrow normal /)
-    await enter('Which jobs', 'running', 'change')
-    await visitor.shows(list, /^ ?<i>a<.i> normal .* 0 "<b>half<.b>" "<img src=x>" ?$/)
-    await visitor.picture('queue-running')
+    await visitor.shows(jobs, /Data urgent .* high 0 "urgent" w0 .* w23 [^w]* 1–25 of 61/)
+    await tab.read(`document.querySelector('${jobs} .pager :last-child').focus()`)
+    for (const page of [/Data w24 .* 26–50 of 61/, /Data w49 .* 51–61 of 61/]) {
+      await tab.press('Enter')
+      await visitor.shows(jobs, page)
+    }
+    assert.equal(await tab.read('document.activeElement.textContent'), 'Next')
+    await visitor.visit(await tab.read('location.hash'))
+    await visitor.click('Previous', jobs)
+    await visitor.shows(jobs, /Data w24 .* 26–50 of 61/)
+    await visitor.click('delayed', jobs)
+    await tab.until(`${ids} === 'sooner,later'`)
+    await tab.read('history.back()')
+    await visitor.shows(jobs, /Data w24 .* 26–50 of 61/)
+    await visitor.click('running', jobs)
+    await visitor.shows(list, /^ ?<i>a<.i> .* 0 "<b>half<.b>" "<img src=x>" ?$/)
     released.resolve()
-    await exports.result(markup.id)
-    await enter('Id of a job', markup.id, 'input')
-    await visitor.shows(
-      '[aria-label="Status of a job"]',
-      /State finished .* Progress "<b>half<.b>" Result "<img src=y>"/,
-    )
-    assert.equal(await tab.read("document.querySelectorAll('main :is(img, b, i, script)').length"), 0)
-    await visitor.picture('queue-result')
+    await exports.result('w59')
+    await visitor.click('finished', jobs)
+    await visitor.shows(jobs, /Data w59 [^w]* "<img src=y>" "plain" .* 1–25 of 62/)
+    assert.equal(await tab.read(markupCount), 0)
+
+    const lookUp = async (id: string): Promise<void> => {
+      await visitor.fill('Id of a job', id)
+      await tab.press('Enter')
+    }
+    await lookUp(`  ${markup.id} `)
+    await visitor.shows('[aria-label=Job]', /State finished .* Progress "<b>half<.b>" Result "<img src=y>"/)
+    assert.equal(await tab.read(markupCount), 0)
+    await visitor.click('‹ All jobs')
+    await lookUp('other')
+    await visitor.shows('[aria-label=Job]', /other The queue has no such job[^<]*$/)
   })
 
-  test('letters and schedules come in pages, and a key that no queue has written is named', async () => {
-    for (let i = 10; i < 35; i++) await client.jobs('imports').schedule(`s${i}`, 0, { everyMs: 60_000 })
-    await client.put('imports.jobs/control/schedules/x', 'nonsense')
-    await client.put('imports.jobs/control/schedules/y', '{"format":1,"timing":null}')
-    await client.put('imports.jobs/control/settings', '{"format":1,"rateLimit":null}')
-    await visitor.visit('#queue/imports')
-    await visitor.shows('main', /State not known Pending 0 .* rate limit is no object .* s34 every 60000 ms/)
-    await visitor.click('Next schedules')
-    await visitor.shows(
-      '[aria-label=Schedules] tbody',
-      /^ ?x not known: no job queue has written .* y not known: schedule.timing/,
+  test('a job opens with its whole data, its steps, its children and its failures, also on a phone', async () => {
+    const flows = client.jobs<{ text: string }>(long.queue)
+    const rows = client.jobs<number, number>('rows', { results: true })
+    await rows.setKeyLimits({ concurrency: 2 })
+    await flows.add({ text: `${'ab 😀 '.repeat(50_000)}\u202eend` }, { id: long.id, key: long.key })
+    await using _ = await flows.work(
+      async (job) => {
+        await job.step('<b>count</b>', () => ({ rows: 30, note: 'n'.repeat(5_000) }))
+        if (job.attempt === 1) throw new Error(`busy\u001b${'e'.repeat(500)}`)
+        const children = Array.from({ length: 30 }, (_, i) => ({ data: i, key: i < 20 ? long.key : '<i>\n' }))
+        await job.children('split', rows, children)
+        await job.waitForEvent('approval')
+      },
+      { backoffMs: 1, onError: () => undefined },
     )
-    const letters: string[] = []
-    for await (const { id } of client.jobs('imports').deadLetters()) letters.push(id)
-    await visitor.click('Next letters')
-    await visitor.visit(await tab.read('location.hash'))
-    await tab.until(`${ids} === '${letters.slice(25, 50)}'`)
-    await visitor.click('First letters')
-    await tab.until(`${ids} === '${letters.slice(0, 25)}'`)
+    await visitor.visit('#queues')
+    await visitor.shows('tbody', /q{236} running 0 0 0 1 .* rows stalled 30 /)
+    await assertFitsPhone('queues')
+    await visitor.click('rows')
+    await visitor.shows('.facts', /Each key at most 2 at a time/)
+    await visitor.shows('[aria-label=Keys] tbody', /^ ?k{256} 20 0 <i>\\n 10 0 ?$/)
+    await assertFitsPhone('keys')
+
+    await visitor.click('', list)
+    await visitor.shows('[aria-label=Job]', /Key k{256} Parent i{256} in q{236} Data 0/)
+    await visitor.click(long.id)
+    await visitor.shows('[aria-label=Data]', /^\{ "text": "(ab 😀 ){50000}\\u\{202e\}end" \}$/)
+    await visitor.shows('[aria-label="Latest failures"]', /busy\\u\{1b\}e{500}/)
+    await visitor.shows('[aria-label=Steps]', /<b>count<.b> value: done, .* split children: 0 of 30 over/)
+    await visitor.click('<b>count', '[aria-label=Steps]')
+    await visitor.shows('[aria-label=Value]', /"rows": 30, "note": "n+ ?n+ ?n+" \}/)
+    await visitor.shows('[aria-label=Children]', /( \w{32} rows waiting –){25} 1–25 of 30/)
+    await using _rows = await rows.work(({ data }) => 2 * data)
+    await visitor.click('Next', '[aria-label=Children]')
+    await visitor.shows('[aria-label=Children]', /rows finished 50 .* rows finished 58 26–30 of 30/)
+    await visitor.shows('[aria-label=Steps]', /30 of 30 over, .* approval event: not done/)
+    assert.equal(await tab.read(markupCount), 0)
+    await assertFitsPhone('job')
+    await visitor.click('‹ All jobs')
+    await visitor.shows(list, /i{256} k{256} .* \{"text":"ab 😀 .*…/)
+    await assertFitsPhone('sleeping')
+  })
+
+  test('schedules come in pages', async () => {
+    for (let i = 10; i < 40; i++) await client.jobs('reports').schedule(`s${i}`, 0, { everyMs: 60_000 })
+    await visitor.visit('#queue/reports')
+    await visitor.shows('[aria-label=Schedules]', /s34 every minute [^s]*last[^s]* 1–25 of 30/)
+    await visitor.click('Next', '[aria-label=Schedules]')
+    await visitor.shows('[aria-label=Schedules]', /Next s35 .* 26–30 of 30/)
+    await visitor.click('Previous', '[aria-label=Schedules]')
+    await visitor.shows('[aria-label=Schedules]', /Next s10 .* 1–25 of 30/)
   })
 
   test('a data node shows the cluster, its keys and its topics, and says why it lists no locks', async () => {
+    await client.put('settings', 'on')
+    await mails().create()
     await spreadOut()
     const screens = {
       cluster: /n\d leads in term.* n1 .* n2 .* n3 /,
       replicas: /n4 Up kafka, redis/,
       log: /n1 .* put /i,
-      keys: /imports.jobs/,
+      keys: /settings/,
       locks: /A data node cannot list locks/,
-      topics: /mails.jobs.dead/,
-      groups: /mails.jobs.delayed/,
+      topics: /mails.jobs/,
+      groups: /There are no groups/,
+      queues: /mails stalled 1 1 /,
       schemas: /There are no subjects/,
     }
     for (const [name, pattern] of Object.entries(screens)) {
@@ -218,7 +289,7 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     }
   })
 
-  test('a user sees and changes only what the permissions allow, and a refusal changes nothing', async () => {
+  test('a user sees only what the permissions allow, and is offered only those changes', async () => {
     const call = async (path: string, body: object): Promise<void> => {
       const response = await fetch(`http://${first.endpoint}/v3/auth/${path}`, {
         method: 'POST',
@@ -233,84 +304,88 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await client.close()
     await call('enable', {})
     client = connect(processes.endpoints, { user: 'root', password: 'secret' })
-    const node = await follower()
-    const refused = async (): Promise<void> => {
-      await open(node, '#queue/mails', 'alice')
-      await repair(2, 'Retry')
-      await tab.sees('This user may not change this.')
-      assert.deepEqual(await mails().counts(), { pending: 1, delayed: 1, dead: 5 })
-      assert.equal((await mails().get('b'))?.state, 'dead')
+    const offered = async (node: ProcessNode): Promise<unknown> => {
+      await open(node, '#queue/mails?list=dead', 'alice')
+      await tab.until(`${ids} === '${markup.id},b,c,d,e'`)
+      const labels = "[...document.querySelectorAll('main .danger')].map((one) => one.textContent)"
+      const ofQueue = await tab.read<string[]>(labels)
+      await visitor.click('b', list)
+      await visitor.shows('[aria-label=Job]', /State dead/)
+      return [...ofQueue, ...(await tab.read<string[]>(labels))].join()
     }
 
-    await command('acl allow alice write topic mails.jobs --prefix')
-    await command('acl allow alice describe group mails.jobs')
-    await open(node, '#queues', 'alice')
-    await visitor.shows('tbody', /^ ?mails not known 1 1 5( not known){5} ?$/)
+    await command('acl allow alice describe topic mails.jobs')
+    await open(await follower(), '#queues', 'alice')
+    await visitor.shows('tbody', /^ ?mails stalled 1 1 0 0 0 0 5 0 \d+ \w+ ?$/)
     await visitor.click('mails')
-    await visitor.shows('[aria-label=Schedules]', /no permission for the keys of the queue/)
-    await visitor.shows('[aria-label="Dead letters"]', /mails.jobs.dead: topic authorization failed/)
+    for (const part of ['[aria-label=Schedules]', jobs])
+      await visitor.shows(part, /This user may not read this/)
     await visitor.picture('queue-forbidden')
     await visitor.visit('#queue/imports')
     await tab.sees('There is no such queue.')
 
-    await command('acl allow alice read topic mails.jobs --prefix')
-    await command('role grant mailer readwrite mails.jobs/ --prefix')
-    await refused()
-    await command('acl allow alice delete topic mails.jobs.dead')
-    await command('role grant mailer read mails.jobs/ --prefix')
-    await refused()
-    await command('role grant mailer readwrite mails.jobs/ --prefix')
+    const grants = {
+      'acl allow alice read topic mails.jobs;role grant mailer read mails.jobs/ --prefix': '',
+      'role grant mailer readwrite mails.jobs/ --prefix': 'Pause',
+      'acl allow alice write topic mails.jobs': 'Pause,Retry all,Delete all,Retry,Delete',
+    }
+    for (const [lines, actions] of Object.entries(grants)) {
+      for (const line of lines.split(';')) await command(line)
+      for (const node of [await follower(), processes.node(3)])
+        assert.equal(await offered(node), actions, lines)
+    }
   })
 
   test('a user pauses a queue, and retries and deletes single letters', async () => {
-    await open(await follower(), '#queue/mails', 'alice')
+    await open(await follower(), '#queue/mails?list=dead', 'alice')
     await visitor.click('Pause')
     await visitor.click('Pause the queue')
     await visitor.shows('.facts', /paused/)
     assert.deepEqual(await mails().settings(), { isPaused: true, rateLimit: { count: 5, perMs: 1_000 } })
-    await repair(2, 'Retry')
-    await tab.until(`${ids} === 'c,d,e,${markup.id}'`)
-    await repair(1, 'Delete')
-    await tab.until(`${ids} === 'd,e,${markup.id}'`)
+    await repair('b', 'Retry', /State waiting/)
+    await repair('c', 'Delete', /no such job/)
+    await tab.until(`${ids} === '${markup.id},d,e'`)
     assert.deepEqual([(await mails().get('b'))?.state, await mails().get('c')], ['waiting', undefined])
-    assert.deepEqual(await mails().counts(), { pending: 2, delayed: 1, dead: 3 })
-    await visitor.click('', '.records li:last-child')
-    await visitor.click('Delete', '.records li:last-child')
-    await tab.sees('The 2 letters before it will move to the end of the list.')
-    await visitor.picture('queue')
+  })
+
+  test('an open question does not survive the end of its login', async () => {
+    await visitor.click('Delete all')
+    await tab.sees('3 dead letters of mails will be gone')
+    await visitor.click('Log out', 'header')
+    await tab.read("location.hash = '#queue/mails?list=dead'")
+    await visitor.logIn('root')
+    await tab.until(`${ids} === '${markup.id},d,e'`)
+    assert.equal(await tab.read("document.querySelector('.question') === null"), true)
   })
 
   test('a data node retries all letters, but none that came after the question', async () => {
-    await open(processes.node(3), '#queue/imports', 'root')
+    await open(processes.node(3), '#queue/imports?list=dead', 'root')
     await visitor.click('Retry all')
     await tab.sees('230 dead letters of imports will run again')
-    await client.topic('imports.jobs.dead').publish('late')
-    await visitor.shows('.facts', /Dead 231/)
+    await addLetters('imports', ['late', 'later', 'latest'], 1)
     await visitor.click('Retry the letters')
-    await visitor.shows('.facts', /Pending 230 Delayed 0 Dead 1 /)
-    assert.equal((await client.jobs('imports').get('file-229'))?.state, 'waiting')
+    await visitor.shows('.facts', /Waiting 230 .* Dead 3 /)
+    await tab.until(`${ids} === 'late,later,latest'`)
   })
 
-  test('a removal of all letters tells the user if somebody has moved them since the question', async () => {
-    for (const letter of ['later', 'latest']) await client.topic('imports.jobs.dead').publish(letter)
-    await visitor.shows('.facts', /Dead 3 /)
+  test('a removal of all letters tells the user if somebody has removed one since the question', async () => {
     await visitor.click('Delete all')
     await tab.sees('3 dead letters of imports will be gone')
-    await client.jobs<string>('imports').deleteDeadLetters({ where: ({ data }) => data === 'latest' })
+    await client.jobs('imports').deleteDeadLetters({ where: ({ id }) => id === 'latest' })
     await visitor.click('Delete the letters')
-    await tab.sees('Only 0 of 3 letters deleted')
+    await visitor.shows('main', /Dead 0 .* Only 2 of 3 letters deleted/)
     await visitor.click('Close')
-    await visitor.shows('.facts', /Dead 2 /)
+    await tab.sees('There are no dead jobs.')
   })
 
   test('a node with role processes repairs a queue while a voter is down, and workers run the jobs', async () => {
     await processes.node(1).end('SIGTERM')
-    await open(processes.node(2), '#queue/mails', 'alice')
-    await repair(3, 'Retry')
+    await open(processes.node(2), '#queue/mails?list=dead', 'alice')
+    await repair(markup.id, 'Retry', /State waiting/)
     await tab.until(`${ids} === 'd,e'`)
     await visitor.click('Delete all')
     await visitor.click('Delete the letters')
-    await tab.sees('There are no dead letters.')
+    await tab.sees('There are no dead jobs.')
     await visitor.click('Resume')
     await visitor.click('Resume the queue')
     await using _ = await mails().work(() => undefined)
@@ -318,6 +393,6 @@ async function testJobs(tab: BrowserTab): Promise<void> {
       for (const id of [markup.id, 'b']) assert.equal((await mails().get(id))?.state, 'finished')
       return true
     })
-    await visitor.shows('.facts', /running Pending 0 Delayed 1 Dead 0/)
+    await visitor.shows('.facts', /running Waiting 0 Delayed 1 .* Dead 0/)
   })
 }

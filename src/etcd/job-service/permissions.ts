@@ -1,5 +1,6 @@
-import { QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { AclDirectory, authorize } from '../../cluster/auth/index.ts'
+import type { CatalogReads } from '../../cluster/catalog/index.ts'
 import { type JobOperation, jobState } from '../codec/index.ts'
 import { queueOf } from '../jobs/index.ts'
 import { type ConsistentCoreReads, prefixRange, type TransactionOperation } from '../mvcc/index.ts'
@@ -33,12 +34,12 @@ export function workerKeysOf({ jobs }: ConsistentCoreReads, lease: bigint): Uint
 
 /** Checks what a client may do with queues. Errors: `permission-denied`, `user-name-empty`, `auth-token-invalid`. */
 export class JobPermissions {
-  readonly #node: JobNode
+  readonly #node: Pick<JobNode, 'users' | 'core'>
   readonly #acls: AclDirectory
 
-  constructor(node: JobNode) {
+  constructor(node: Pick<JobNode, 'users' | 'core'>, catalog: CatalogReads = node.core.catalog) {
     this.#node = node
-    this.#acls = new AclDirectory(node.core.catalog)
+    this.#acls = new AclDirectory(catalog)
   }
 
   /** Changes with each change of users or permissions. */
@@ -47,7 +48,7 @@ export class JobPermissions {
   }
 
   /** Returns the checks for a client, or undefined if it may do everything. They hold for this turn only. */
-  of({ identify }: JobCaller): Checks | undefined {
+  of({ identify }: Pick<JobCaller, 'identify'>): Checks | undefined {
     const { users, core } = this.#node
     if (users?.isEnabled !== true || identify === undefined) return undefined
     const client = identify()
@@ -93,6 +94,16 @@ export interface Checks {
   operation(operation: JobOperation): void
   lease(lease: bigint): void
   transaction(transaction: TransactionOperation, records: readonly JobRecord[]): void
+}
+
+export function mayUse(checks: Checks | undefined, use: Use, queue: string): boolean {
+  try {
+    checks?.use(use, queue)
+    return true
+  } catch (error) {
+    if (!isQuorateError(error, 'permission-denied')) throw error
+    return false
+  }
 }
 
 function useOf(operation: JobOperation): Use {

@@ -1,7 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
-  deleteGroup,
   describeGroup,
   describeShareGroup,
   findOffsets,
@@ -9,7 +8,6 @@ import {
   moveShareGroup,
   offsetAt,
 } from '../../kafka/client/index.ts'
-import { refuseGroupOfQueue } from '../../kafka/jobs/index.ts'
 
 export interface GroupMove {
   readonly group: string
@@ -20,13 +18,12 @@ export interface GroupMove {
 
 /**
  * Lets a group without members continue at another place of a topic, in all partitions. Errors: `invalid-argument` if it has
- * members, belongs to a job queue or does not exist, and those of the access rules.
+ * members or does not exist, and those of the access rules.
  */
 export async function moveGroup(client: KafkaClient, { group, topic, to }: GroupMove): Promise<void> {
   if (!/^(start|end|\d{1,15})$/.test(to))
     throw new QuorateError('invalid-argument', `"${to}" is no place in a topic`)
   const timestamp = to === 'start' || to === 'end' ? offsetAt[to] : Number(to)
-  await refuseGroupOfQueue(client, group)
   const consumers = await describeGroup(client, group)
   const found = consumers ?? (await describeShareGroup(client, group))
   if (found === undefined) throw new QuorateError('invalid-argument', `there is no group ${group}`)
@@ -37,10 +34,4 @@ export async function moveGroup(client: KafkaClient, { group, topic, to }: Group
   const offsets = await findOffsets(client, partitions, timestamp)
   const positions = partitions.map((place, i) => ({ ...place, offset: offsets[i] ?? 0 }))
   await (consumers === undefined ? moveShareGroup : commitOffsets)(client, group, positions)
-}
-
-/** Errors: as for `moveGroup`. */
-export async function removeGroup(client: KafkaClient, group: string): Promise<void> {
-  await refuseGroupOfQueue(client, group)
-  await deleteGroup(client, group)
 }

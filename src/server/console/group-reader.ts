@@ -10,7 +10,6 @@ import {
   type ShareGroup,
   type TopicPartition,
 } from '../../kafka/client/index.ts'
-import { queueOfGroup } from '../../kafka/jobs/index.ts'
 import { attempt, type Offsets, partitionsOf, placeName, readOffsets } from './partial-reads.ts'
 import { textPattern } from './text-pattern.ts'
 import type { GroupDetails, GroupReport, GroupsReport, TopicLag } from './topic-data.ts'
@@ -84,8 +83,7 @@ export async function readGroup(client: KafkaClient, name: string): Promise<Grou
   const found = await describe(client, name)
   if (found === undefined) return {}
   const { state, isShareGroup, members, progress } = found
-  const visible = await client.topics()
-  const topics = topicsOf([found], visible)
+  const topics = topicsOf([found], await client.topics())
   const offsetsOf = await readOffsets(client, topics.flatMap(partitionsOf))
   const positions = new Map(progress.map((each) => [placeName(each), each]))
   const owners = new Map(
@@ -95,7 +93,6 @@ export async function readGroup(client: KafkaClient, name: string): Promise<Grou
     name,
     state,
     isShareGroup,
-    queue: queueOfGroup(name, visible),
     lags: lagsOf(progress, topics, offsetsOf),
     members: members.map(({ partitions, ...member }) => ({
       ...member,

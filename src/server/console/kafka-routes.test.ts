@@ -9,9 +9,7 @@ import { writeBatch } from '../../kafka/codec/index.ts'
 import { moveGroup } from './group-changes.ts'
 import { askKafka, kafkaRoutes, type TopicSource } from './kafka-routes.ts'
 import type { GroupReport, GroupsReport, RecordsReport, ScanReport, TopicsReport } from './topic-data.ts'
-import { VisitorKeys } from './visitor-keys.ts'
 
-const keys = new VisitorKeys(undefined)
 const recordCount = 400
 const firstMs = 1_700_000_000_000
 
@@ -47,9 +45,7 @@ test('topics, groups and records are read from a cluster in which no node has al
     const client = source.connect()
     const route = present(kafkaRoutes.get(`/page/${path}`), 'the route exists')
     return cluster.complete(
-      route(client, new URLSearchParams(query), source, { registry: source.registry(), keys }).finally(() =>
-        client.close(),
-      ),
+      route(client, new URLSearchParams(query), source, source.registry()).finally(() => client.close()),
     ) as Promise<Report>
   }
   /** The numbers of the records of all steps. */
@@ -155,8 +151,7 @@ test('the consoles of a node have a limited number of Kafka clients', async () =
   const source = { connect: () => ({ close() {} }), registry() {} } as unknown as TopicSource
   const response = { req: { method: 'GET', headers: {}, socket: {} }, once() {} } as unknown as ServerResponse
   const slow = Promise.withResolvers<string>()
-  const ask = (): Promise<unknown> =>
-    askKafka(source, () => slow.promise, new URLSearchParams(), response, keys)
+  const ask = (): Promise<unknown> => askKafka(source, () => slow.promise, new URLSearchParams(), response)
   const running = Array.from({ length: 64 }, ask)
   const refused = assert.rejects(ask(), { code: 'overloaded' })
   slow.resolve('done')

@@ -1,20 +1,22 @@
 import type { ServerResponse } from 'node:http'
 import { QuorateError } from '../../base/util/index.ts'
-import { findOffsets, type KafkaClient, offsetAt, type ReadOptions } from '../../kafka/client/index.ts'
-import { listedStates, queueNames, type Removal } from '../../kafka/jobs/index.ts'
+import {
+  deleteGroup,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  type ReadOptions,
+} from '../../kafka/client/index.ts'
 import { type RegistryCall, RegistryRequests } from '../../schemas/client/index.ts'
-import { moveGroup, removeGroup } from './group-changes.ts'
-import { groupNames, type ListQuestion, pageOf, readGroup, readGroups } from './group-reader.ts'
-import { readQueue, readQueues } from './queue-reader.ts'
-import { QueueVisit } from './queue-visit.ts'
+import { moveGroup } from './group-changes.ts'
+import { groupNames, pageOf, readGroup, readGroups } from './group-reader.ts'
+import { listQuestion, namesMax, numberOf, searchedText } from './query-values.ts'
 import { searchedParts } from './record-match.ts'
 import { parsePlaces, type ScanQuestion, scanRecords } from './record-scan.ts'
 import { RecordSchemas } from './record-schemas.ts'
 import { readSubject } from './schema-reader.ts'
-import { searchedLengthMax } from './text-pattern.ts'
 import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
 import { readTopics, userTopics } from './topic-reader.ts'
-import type { VisitorKeys } from './visitor-keys.ts'
 
 /** Who has sent a request to the console. */
 interface Visitor {
@@ -31,24 +33,15 @@ export interface TopicSource {
   readonly decompress: ReadOptions['decompress']
 }
 
-/** What else a route may use, with the permissions of the visitor. */
-interface Services {
-  readonly registry: RegistryCall
-  readonly keys: VisitorKeys
-}
-
 type Route = (
   client: KafkaClient,
   query: URLSearchParams,
   source: TopicSource,
-  services: Services,
+  registry: RegistryCall,
 ) => Promise<unknown>
 
 const recordsDefault = 50
 const recordsMax = 1_000
-const namesMax = 200
-/** Each takes dozens of requests. */
-const queuesMax = 50
 /** Each holds records in memory. */
 const scansMax = 8
 /** Each has connections to the brokers, which other clients need too. */
@@ -72,7 +65,7 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/page/group', (client, query) => readGroup(client, query.get('group') ?? '')],
   [
     '/page/scan',
-    (client, query, source, { registry }) => {
+    (client, query, source, registry) => {
       const schemas = query.has('schemas') ? new RecordSchemas(registry, client.time) : undefined
       return scan(client, { ...scanQuestion(query), schemas }, source)
     },
@@ -101,34 +94,7 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
         to: query.get('to') ?? '',
       }),
   ],
-  ['/page/groups/delete', (client, query) => removeGroup(client, query.get('group') ?? '')],
-  ['/page/queues', queueRoute((visit, query) => readQueues(visit, listQuestion(query, queuesMax)))],
-  ['/page/queues/names', async (client, query) => namesOf(named(await queueNames(client)), query)],
-  [
-    '/page/queue',
-    queueRoute((visit, query) =>
-      readQueue(visit, {
-        name: query.get('queue') ?? '',
-        schedule: query.get('schedule') ?? '',
-        letter: { partition: numberOf(query, 'partition') ?? 0, offset: numberOf(query, 'offset') ?? 0 },
-        list: {
-          state: listedStates.find((state) => state === query.get('list')) ?? 'waiting',
-          after: query.get('after') ?? undefined,
-        },
-        job: query.get('job') || undefined,
-      }),
-    ),
-  ],
-  ['/page/queue/pause', queueRoute((visit, query) => visit.setPaused(query.get('queue') ?? '', true))],
-  ['/page/queue/resume', queueRoute((visit, query) => visit.setPaused(query.get('queue') ?? '', false))],
-  ['/page/queue/retry', removalRoute('retry')],
-  ['/page/queue/delete', removalRoute('delete')],
-])
-
-/** If these ended halfway in a console without keys, a dead letter would be there twice. */
-const unstoppableRoutes = new Set([
-  kafkaRoutes.get('/page/queue/retry'),
-  kafkaRoutes.get('/page/queue/delete'),
+  ['/page/groups/delete', (client, query) => deleteGroup(client, query.get('group') ?? '')],
 ])
 
 /** Runs a route with a client of its own, which is closed when the browser no longer waits. Error: `overloaded`. */
@@ -137,7 +103,6 @@ export async function askKafka(
   route: Route,
   query: URLSearchParams,
   response: ServerResponse,
-  keys: VisitorKeys,
 ): Promise<unknown> {
   const { headers, socket } = response.req
   const visitor = {
@@ -149,43 +114,22 @@ export async function askKafka(
   if (requestCounts.get(source) === requestsMax)
     throw new QuorateError('overloaded', 'Too many consoles read topics at this node. Try again.')
   const client = source.connect(visitor)
-  if (!unstoppableRoutes.has(route)) response.once('close', () => client.close())
+  response.once('close', () => client.close())
   count(1)
   try {
-    return (await route(client, query, source, { registry: source.registry(visitor), keys })) ?? {}
+    return (await route(client, query, source, source.registry(visitor))) ?? {}
   } finally {
     count(-1)
     client.close()
   }
 }
 
-/** The text of a search. Error: `invalid-argument` if it is too long. */
-export function searchedText(query: URLSearchParams, name: string): string {
-  const text = query.get(name) ?? ''
-  if (text.length <= searchedLengthMax) return text
-  throw new QuorateError('invalid-argument', `A search has at most ${searchedLengthMax} characters.`)
-}
-
 /** The page asks again by itself, so nothing is retried. */
 function registryRoute(
   work: (registry: RegistryRequests, query: URLSearchParams) => Promise<unknown>,
 ): Route {
-  return ({ time }, query, _, { registry }) =>
+  return ({ time }, query, _, registry) =>
     work(new RegistryRequests({ call: registry, time, timeoutMs: 0 }), query)
-}
-
-function queueRoute(work: (visit: QueueVisit, query: URLSearchParams) => Promise<unknown>): Route {
-  return async (client, query, { decompress }, { keys }) =>
-    await work(new QueueVisit(client, keys, decompress), query)
-}
-
-function removalRoute(removal: Removal): Route {
-  return queueRoute((visit, query) => {
-    const [partition, start, end] = ['partition', 'start', 'end'].map((name) => numberOf(query, name))
-    if (partition === undefined || start === undefined || end === undefined)
-      throw new QuorateError('invalid-argument', '"partition", "start" and "end" must name the dead letters.')
-    return visit.removeLetters(query.get('queue') ?? '', { partition, start, end }, removal)
-  })
 }
 
 async function scan(
@@ -236,11 +180,6 @@ function namesOf(items: readonly { readonly name: string }[], query: URLSearchPa
   return { names: page.map(({ name }) => name), total }
 }
 
-function listQuestion(query: URLSearchParams, limitMax: number): ListQuestion {
-  const limit = Math.min(numberOf(query, 'limit') ?? limitMax, limitMax)
-  return { filter: searchedText(query, 'filter'), skip: numberOf(query, 'skip') ?? 0, limit }
-}
-
 function scanQuestion(query: URLSearchParams): ScanQuestion {
   const [offset, timeMs] = [numberOf(query, 'offset'), numberOf(query, 'time')]
   const part = searchedParts.find((each) => each === (query.get('in') ?? 'all'))
@@ -259,11 +198,4 @@ function scanQuestion(query: URLSearchParams): ScanQuestion {
     start: offset !== undefined ? { offset } : timeMs !== undefined ? { timeMs } : undefined,
     limit: Math.min(numberOf(query, 'limit') || recordsDefault, recordsMax),
   }
-}
-
-function numberOf(query: URLSearchParams, name: string): number | undefined {
-  const text = query.get(name)
-  if (text === null) return undefined
-  if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new QuorateError('invalid-argument', `"${name}" must be a whole number from 0 on.`)
 }

@@ -2,19 +2,33 @@ import type { Socket } from 'node:net'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { callerOf, clientNameOf } from '../../base/platform/index.ts'
 import {
+  type DescribeQueuesRequest,
+  type DescribeQueuesResponse,
   decodeAuthRoleGetResponse,
   decodeAuthRolesResponse,
+  decodeDescribeQueuesResponse,
+  decodeInspectJobResponse,
+  decodeJobChildrenResponse,
+  decodeListJobsResponse,
   decodeRangeResponse,
-  decodeTransactResponse,
-  decodeTxnResponse,
+  decodeWriteJobsResponse,
   encodeAuthNameRequest,
   encodeAuthRoleRequest,
+  encodeDescribeQueuesRequest,
+  encodeInspectJobRequest,
+  encodeJobChildrenRequest,
+  encodeListJobsRequest,
   encodeRangeRequest,
-  encodeTransactRequest,
-  encodeTxnRequest,
+  encodeWriteJobsRequest,
+  type InspectJobRequest,
+  type InspectJobResponse,
+  type JobChildrenRequest,
+  type JobChildrenResponse,
+  type ListJobsRequest,
+  type ListJobsResponse,
   type RangeResponse,
-  type TransactRequest,
-  type TxnRequest,
+  type WriteJobsRequest,
+  type WriteJobsResponse,
 } from '../../etcd/codec/index.ts'
 import { type CallContext, type Calls, GrpcError, grpcStatus, startLocalCall } from '../../net/grpc/index.ts'
 import { keyAfter } from './key-level.ts'
@@ -22,6 +36,28 @@ import { keyAfter } from './key-level.ts'
 const timeoutMs = 5_000
 /** etcd's number for the permission to write without reading. */
 const writeOnly = 1
+
+/** The methods of quorate.Jobs that the console calls, each with its request and its response. */
+interface JobCalls {
+  Describe: [DescribeQueuesRequest, DescribeQueuesResponse]
+  List: [ListJobsRequest, ListJobsResponse]
+  Inspect: [InspectJobRequest, InspectJobResponse]
+  Children: [JobChildrenRequest, JobChildrenResponse]
+  Write: [WriteJobsRequest, WriteJobsResponse]
+}
+
+const jobCodecs: {
+  readonly [Name in keyof JobCalls]: readonly [
+    encode: (request: JobCalls[Name][0]) => Uint8Array,
+    decode: (bytes: Uint8Array) => JobCalls[Name][1],
+  ]
+} = {
+  Describe: [encodeDescribeQueuesRequest, decodeDescribeQueuesResponse],
+  List: [encodeListJobsRequest, decodeListJobsResponse],
+  Inspect: [encodeInspectJobRequest, decodeInspectJobResponse],
+  Children: [encodeJobChildrenRequest, decodeJobChildrenResponse],
+  Write: [encodeWriteJobsRequest, decodeWriteJobsResponse],
+}
 
 /** From `key` on, before `end`. Undefined: to the end of all keys. */
 export interface KeyRange {
@@ -55,7 +91,7 @@ export function localRange(
   }
 }
 
-/** The services of etcd for one visitor, with the permissions and limits of any client. */
+/** The gRPC services for one visitor, with the permissions and limits of any client. */
 export class VisitorCalls {
   readonly #calls: Calls
   readonly #context: CallContext
@@ -76,16 +112,14 @@ export class VisitorCalls {
     return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(question)))
   }
 
-  /** Returns whether its conditions held. Errors: those of the guard, and those of `Txn` as a GrpcError. */
-  async transact(txn: TxnRequest, records: TransactRequest['records'] = []): Promise<boolean> {
-    await this.#guard?.admit()
-    if (records.length === 0)
-      return decodeTxnResponse(await this.#call('/etcdserverpb.KV/Txn', encodeTxnRequest(txn))).succeeded
-    const response = await this.#call(
-      '/quorate.Records/TransactTimed',
-      encodeTransactRequest({ txn, records }),
-    )
-    return decodeTransactResponse(response).txn?.succeeded === true
+  /** Errors: those of the guard, and those of quorate.Jobs as a GrpcError. */
+  async jobs<Name extends keyof JobCalls>(
+    name: Name,
+    request: JobCalls[Name][0],
+  ): Promise<JobCalls[Name][1]> {
+    const [encode, decode] = jobCodecs[name]
+    if (name === 'Write') await this.#guard?.admit()
+    return decode(await this.#call(`/quorate.Jobs/${name}`, encode(request)))
   }
 
   /** The keys that the roles of a user may read. Users may ask that about themselves. It needs a leader. */

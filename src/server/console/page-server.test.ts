@@ -91,7 +91,11 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
     groups: [],
     moves: [],
   })
-  const unused = { history: async () => ({ nodes: [] }), redis: { read: async () => null } }
+  const unused = {
+    history: async () => ({ nodes: [] }),
+    redis: { read: async () => null },
+    queues: { has: () => false, serve: async () => null },
+  }
   const options = { rules, ...services, ...unused, report, replicas, hasUsers: () => hasUsers }
   const server = createServer(
     createPageHandler(options, (_, response) => response.writeHead(404).end('other'), { isReadOnly }),

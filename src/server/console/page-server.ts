@@ -7,7 +7,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { BrowserRules, Gateway } from '../../etcd/gateway/index.ts'
 import { type Calls, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { HistoryReport } from './history-data.ts'
-import { askKafka, kafkaRoutes, searchedText, type TopicSource } from './kafka-routes.ts'
+import { askKafka, kafkaRoutes, type TopicSource } from './kafka-routes.ts'
 import { searchKeys } from './key-search.ts'
 import { readLevel } from './level-reader.ts'
 import type { LockFinder } from './lock-finder.ts'
@@ -15,8 +15,9 @@ import { VisitorCalls } from './own-calls.ts'
 import type { ClusterReport, ReplicasReport } from './page-data.ts'
 import { isPageFile, sendFile } from './page-files.ts'
 import { changeRefusalOf, refusalOf } from './page-rules.ts'
+import { searchedText } from './query-values.ts'
+import type { QueueRoutes } from './queue-routes.ts'
 import type { RedisRoutes } from './redis-routes.ts'
-import { noKeysText, VisitorKeys } from './visitor-keys.ts'
 
 export interface PageOptions {
   readonly rules: BrowserRules
@@ -32,6 +33,7 @@ export interface PageOptions {
   replicas(): Promise<ReplicasReport>
   history(minutes: 1 | 60): Promise<HistoryReport>
   readonly redis: Pick<RedisRoutes, 'read'>
+  readonly queues: Pick<QueueRoutes, 'has' | 'serve'>
   /** Undefined while the server starts. */
   topics(): TopicSource | undefined
 }
@@ -85,6 +87,7 @@ const headers: readonly (readonly [string, string])[] = [
 
 const limitMax = 1_000
 const separatorsMax = 8
+const noKeysText = 'This server shows no keys, because it runs with --enable-grpc-gateway=false.'
 const noLocksText = 'A data node cannot list locks. Open the console of a voter.'
 const noKafkaText = 'This member is still starting.'
 
@@ -129,20 +132,23 @@ export function createPageHandler(
 }
 
 async function serve(
-  { time, calls, gateway, locks, report, replicas, history, redis, topics }: PageOptions,
+  { time, calls, gateway, locks, report, replicas, history, redis, queues, topics }: PageOptions,
   allowed: NonNullable<ClusterReport['changes']>,
-  { pathname, searchParams }: URL,
+  url: URL,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { pathname, searchParams } = url
   const apiPath = pathname.replace(/^\/page(?=\/v3\/)/, '')
   if (gateway !== undefined && apiPath !== pathname && (readingCalls.has(apiPath) || changes.has(pathname))) {
     gateway.handle(apiPath, request, response)
     return
   }
   const token = request.headers.authorization
+  const proof = { token: token?.replace(/^Bearer +/i, ''), certificateName: clientNameOf(request.socket) }
   const kafkaRoute = kafkaRoutes.get(pathname)
   const method = changes.has(pathname) ? 'POST' : 'GET'
+  const guard = method === 'POST' ? WriteGuard.ofCall(time, callerOf(request.socket)) : undefined
   if (request.method !== method && (method === 'POST' || request.method !== 'HEAD')) {
     response.setHeader('allow', method === 'POST' ? 'POST' : 'GET, HEAD')
     sendText(response, 405, `only ${method === 'POST' ? 'POST is' : 'GET and HEAD are'} allowed`)
@@ -161,15 +167,16 @@ async function serve(
     // These counters are for everybody, as at /metrics.
     sendJson(response, 200, await history(searchParams.has('recent') ? 1 : 60))
   } else if (pathname.startsWith('/page/redis/')) {
-    const proof = { token: token?.replace(/^Bearer +/i, ''), certificateName: clientNameOf(request.socket) }
     sendJson(response, 200, await redis.read(pathname, searchParams, proof))
+  } else if (queues.has(pathname)) {
+    const visitor = new VisitorCalls(calls, request.socket, token, guard)
+    const host = request.socket.remoteAddress ?? ''
+    sendJson(response, 200, await queues.serve(url, { calls: visitor, proof, host }))
   } else if (kafkaRoute !== undefined) {
     const source = topics()
     if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)
-    const guard = method === 'POST' ? WriteGuard.ofCall(time, callerOf(request.socket)) : undefined
     await guard?.admit()
-    const keys = new VisitorKeys(gateway && new VisitorCalls(calls, request.socket, token, guard))
-    sendJson(response, 200, await askKafka(source, kafkaRoute, searchParams, response, keys))
+    sendJson(response, 200, await askKafka(source, kafkaRoute, searchParams, response))
   } else if (gateway === undefined) {
     sendJson(response, 404, { code: grpcStatus.notFound, message: noKeysText })
   } else if (pathname === '/page/keys') {

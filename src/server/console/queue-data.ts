@@ -1,106 +1,63 @@
 /** What the browser gets about job queues. */
 import type {
-  DeadRange,
-  JobCounts,
-  JobPriority,
-  ListedState,
-  QueueSettings,
-  QueueStats,
-} from '../../kafka/jobs/index.ts'
+  ChildReport,
+  JobReport,
+  ListedJobReport,
+  QueueSummary,
+  ScheduleReport,
+  StateName,
+} from '../job-reports/index.ts'
 
-/** A part of a report, or why it is missing. Each part needs other nodes and other permissions. */
+/** A part of a report, or why it is missing. Each part needs other permissions. */
 export type Part<Value> = { readonly value: Value } | { readonly problem: string }
 
-export interface QueueSummary {
-  readonly name: string
-  readonly counts: Part<JobCounts>
-  readonly stats: Part<QueueStats>
-  /** Jobs are due, and no worker is there for them. */
-  readonly isStalled: boolean
-  /** How long the oldest pending job has been due, by the clock of the server. Null: there is none. */
-  readonly oldestSeconds: Part<number | null>
-  readonly settings: Part<QueueSettings>
+export type Removal = 'retry' | 'delete'
+
+/** Of all queues together. */
+export interface Quota {
+  readonly usedBytes: number
+  readonly quotaBytes: number
 }
 
-export interface QueuesReport {
-  readonly queues: readonly QueueSummary[]
+export interface ReportedQueue extends QueueSummary {
+  /** How long the oldest job that waits or runs has been due, by the clock of the server. */
+  readonly oldestSeconds: number | undefined
+}
+
+export interface QueuesReport extends Quota {
+  readonly queues: readonly ReportedQueue[]
   /** Of all pages. */
   readonly total: number
 }
 
-export interface ScheduleFacts {
-  readonly timing: string
-  readonly missed: string
-  readonly lastMs: number | undefined
-  readonly nextMs: number | undefined
-}
-
-export interface SchedulePage {
-  readonly schedules: readonly { readonly name: string; readonly facts: Part<ScheduleFacts> }[]
-  /** The first name of the next page. */
+export interface Page<Item> {
+  readonly items: readonly Item[]
+  /** The number of items before this page. */
+  readonly position: number
+  readonly total: number
+  /** Where the next page begins. Undefined on the last one. */
   readonly next: string | undefined
 }
 
-export interface LetterPlace {
-  readonly partition: number
-  readonly offset: number
+/** What the visitor may change in a queue. */
+export interface QueueRights {
+  readonly mayPause: boolean
+  /** Retry and delete dead letters. */
+  readonly mayRepair: boolean
 }
 
-export interface ReportedLetter extends LetterPlace {
-  readonly id: string
-  readonly timeMs: number
-  readonly attempts: number
-  readonly error: string
-  readonly stack: string
-  /** The beginning of the data, in Base64. */
-  readonly value: string
-  readonly valueBytes: number
-}
-
-export interface LetterPage {
-  readonly topic: string
-  /** Of all letters. */
-  readonly ranges: readonly DeadRange[]
-  readonly letters: readonly ReportedLetter[]
-  readonly next: LetterPlace | undefined
-}
-
-export interface ReportedJob {
-  readonly id: string
-  readonly priority: JobPriority
-  readonly dueMs: number
-  readonly attempts: number
-  /** The beginning of its JSON. */
-  readonly progress: string | undefined
-  /** The beginning of the data, in Base64. */
-  readonly value: string
-  readonly valueBytes: number
-}
-
-export interface JobListPage {
-  readonly state: ListedState
-  readonly jobs: readonly ReportedJob[]
-  readonly next: string | undefined
-}
-
-/** The progress and the result are the beginnings of their JSON. */
-export interface ReportedStatus {
-  readonly state: string
-  readonly timeMs: number
-  readonly attempts: number
-  readonly dueMs: number | undefined
-  readonly priority: string
-  readonly error: string | undefined
-  readonly progress: string | undefined
-  readonly result: string | undefined
-}
-
-export interface QueueDetails extends QueueSummary {
-  readonly jobs: Part<JobListPage>
-  /** Of the job that was asked for. Null: it has none. */
-  readonly status?: Part<ReportedStatus | null> | undefined
-  readonly schedules: Part<SchedulePage>
-  readonly letters: Part<LetterPage>
+export interface QueueDetails extends ReportedQueue, Quota, QueueRights {
+  /** The time of the counts, by the clock of the server. */
+  readonly readMs: number
+  readonly settings: Part<{
+    readonly limits: readonly (readonly [title: string, text: string])[]
+    readonly schedules: Page<Omit<ScheduleReport, 'data'>>
+  }>
+  /** Those with the most waiting jobs. */
+  readonly keys: Part<readonly { readonly key: string; readonly waiting: number; readonly running: number }[]>
+  readonly listedState: StateName
+  /** They have only the beginnings of their data and results, and no stack. */
+  readonly jobs: Part<Page<ListedJobReport>>
 }
 
 export interface QueueReport {
@@ -108,8 +65,19 @@ export interface QueueReport {
   readonly queue?: QueueDetails | undefined
 }
 
-/** One step of retrying or deleting dead letters. The same request does the next one. */
+export interface JobDetails extends JobReport, QueueRights {
+  /** Of the step that was asked for, or else of the first that has some. They have the beginnings of their results. */
+  readonly children: (Page<ChildReport> & { readonly step: string }) | undefined
+}
+
+export interface OneJobReport {
+  /** Absent: the queue has no such job. */
+  readonly job?: JobDetails | undefined
+}
+
+/** One step of retrying or deleting dead letters. */
 export interface RemovalStep {
   readonly removedCount: number
+  /** False: the same request may remove more. */
   readonly isDone: boolean
 }

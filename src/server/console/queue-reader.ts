@@ -1,269 +1,177 @@
-/** Any client can write the topics and keys of a queue. So all that is read from them is checked and cut to size. */
+import { isQuorateError } from '../../base/util/index.ts'
+import { jobState, type QueueInfo } from '../../etcd/codec/index.ts'
+import { validateQueueName } from '../../etcd/jobs/index.ts'
+import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import {
-  emptyBytes,
-  isQuorateError,
-  type JsonShape,
-  parseShaped,
-  QuorateError,
-} from '../../base/util/index.ts'
-import type { KafkaClient } from '../../kafka/client/index.ts'
-import {
-  countJobs,
-  countsIn,
-  type DeadJob,
-  DeadLetters,
-  type FoundJob,
-  type FoundRange,
-  isScheduleDue,
-  isStalled,
-  type ListedState,
-  listJobs,
-  oldestPendingMs,
-  parseValue,
-  type Queue,
-  type QueueSettings,
-  queueNames,
-  type StoredSchedule,
-  scheduleCountMax,
-  shortened,
-  stackLengthMax,
-  statsOf,
-  statusOf,
-  timingText,
-} from '../../kafka/jobs/index.ts'
+  childReportOf,
+  type JobReport,
+  jobReportOf,
+  limitTexts,
+  listedJobReportOf,
+  previewLength,
+  previewOf,
+  type StateName,
+  scheduleReportsOf,
+  summaryOf,
+} from '../job-reports/index.ts'
 import { type ListQuestion, pageOf } from './group-reader.ts'
-import { attempt } from './partial-reads.ts'
+import type { VisitorCalls } from './own-calls.ts'
 import type {
-  JobListPage,
-  LetterPage,
-  LetterPlace,
+  JobDetails,
+  OneJobReport,
+  Page,
   Part,
+  QueueDetails,
   QueueReport,
-  QueueSummary,
+  QueueRights,
   QueuesReport,
-  ReportedJob,
-  ReportedLetter,
-  ReportedStatus,
-  ScheduleFacts,
-  SchedulePage,
+  ReportedQueue,
 } from './queue-data.ts'
-import type { QueueVisit } from './queue-visit.ts'
 
-const schedulesMax = 25
-const lettersMax = 25
-const jobsMax = 25
-const valueBytesMax = 4 * 1024
-/** Of the data and the progress in a row of a list. */
-const previewLengthMax = 200
+const pageLength = 25
+const keysMax = 10
 
-const scheduleShape: JsonShape = {
-  timing: { 'cron?': 'string', 'timeZone?': 'string', 'everyMs?': 'number' },
-  missed: 'string',
-  'lastMs?': 'number',
-  'nextMs?': 'number',
+/** The job queues for one request of the console, with the permissions of its visitor. */
+export interface QueueVisit {
+  readonly calls: Pick<VisitorCalls, 'jobs'>
+  rightsIn(queue: string): QueueRights
+  wallMs(): number
 }
-const statusShape: JsonShape = {
-  state: 'string',
-  timeMs: 'number',
-  attempts: 'number',
-  'dueMs?': 'number',
-  'priority?': 'string',
-  'error?': 'string',
-}
-const limitShape: JsonShape = { count: 'number', perMs: 'number' }
 
 export interface QueueQuestion {
-  readonly name: string
-  /** Where the pages of the schedules and of the letters begin. */
-  readonly schedule: string
-  readonly letter: LetterPlace
-  readonly list: { readonly state: ListedState; readonly after: string | undefined }
-  /** The id of a job whose status is wanted. */
-  readonly job: string | undefined
+  readonly queue: string
+  readonly state: StateName
+  /** The `next` of the page of jobs before. */
+  readonly after: string
+  readonly firstSchedule: number
+}
+
+export interface JobQuestion {
+  readonly queue: string
+  readonly id: string
+  /** Unless it is 0, it finds the job. */
+  readonly number: number
+  readonly step: string | undefined
+  readonly firstChild: number
 }
 
 export async function readQueues(visit: QueueVisit, question: ListQuestion): Promise<QueuesReport> {
-  const names = (await queueNames(visit.client)).map((name) => ({ name }))
-  const { page, total } = pageOf(names, question)
-  const queues = await Promise.all(page.map(({ name }) => readSummary(visit, visit.queue(name))))
-  return { queues, total }
+  const { queues, ...quota } = await visit.calls.jobs('Describe', countsOf(''))
+  const { page, total } = pageOf(queues, question)
+  return { queues: page.map((queue) => reportedOf(queue, visit.wallMs())), total, ...quota }
 }
 
 export async function readQueue(visit: QueueVisit, question: QueueQuestion): Promise<QueueReport> {
-  const { client } = visit
-  const queue = await visit.find(question.name)
-  if (queue === undefined) return {}
-  const [summary, jobs, status, schedules, letters] = await Promise.all([
-    readSummary(visit, queue),
-    partOf(client, readJobs(client, queue, question.list)),
-    question.job === undefined ? undefined : partOf(client, readStatus(queue, question.job)),
-    partOf(client, readSchedules(visit, queue, question.schedule)),
-    partOf(client, readLetters(new DeadLetters(queue, client), queue, question.letter)),
+  const found = await findQueue(visit, question.queue)
+  if (found === undefined) return {}
+  const { queue, ...quota } = found
+  const readMs = visit.wallMs()
+  const [settings, keys, jobs] = await Promise.all([
+    partOf(readSettings(visit, question)),
+    partOf(readKeys(visit, queue.name)),
+    partOf(readJobs(visit, question)),
   ])
-  return { queue: { ...summary, jobs, status, schedules, letters } }
-}
-
-async function readSummary(visit: QueueVisit, queue: Queue): Promise<QueueSummary> {
-  const { client } = visit
-  const secondsSince = (timeMs: number | undefined): number | null =>
-    timeMs === undefined ? null : Math.max(client.time.wallMs() - timeMs, 0) / 1_000
-  const [stats, oldestSeconds, settings] = await Promise.all([
-    partOf(client, statsOf(queue, client)),
-    partOf(client, oldestPendingMs(queue, client).then(secondsSince)),
-    partOf(client, queue.settings().then(checkedSettings)),
-  ])
-  // The counts need fewer permissions.
-  const counts =
-    'value' in stats ? { value: countsIn(stats.value) } : await partOf(client, countJobs(queue, client))
-  const isDue = async (): Promise<boolean> => (await attempt(client, hasDueSchedule(visit, queue))) === true
+  const parts = { settings, keys, listedState: question.state, jobs }
   return {
-    name: queue.name,
-    counts,
-    stats,
-    isStalled: 'value' in stats && (await isStalled(stats.value, isDue)),
-    oldestSeconds,
-    settings,
+    queue: { ...reportedOf(queue, readMs), ...quota, ...visit.rightsIn(queue.name), readMs, ...parts },
   }
 }
 
-function checkedSettings({ isPaused, rateLimit, concurrency }: QueueSettings): QueueSettings {
-  if (rateLimit !== undefined) parseShaped(JSON.stringify(rateLimit), limitShape, 'rate limit')
-  return {
-    isPaused: Boolean(isPaused),
-    rateLimit: rateLimit && { count: rateLimit.count, perMs: rateLimit.perMs },
-    ...(typeof concurrency === 'number' && { concurrency }),
+/** Returns undefined unless it exists, and the visitor may see it. */
+export async function findQueue({ calls }: QueueVisit, name: string) {
+  try {
+    validateQueueName(name)
+    const { queues, ...quota } = await calls.jobs('Describe', countsOf(name))
+    return queues[0] && { queue: queues[0], ...quota }
+  } catch (error) {
+    if (!isForbidden(error) && !isQuorateError(error, 'invalid-argument')) throw error
+    return undefined
   }
+}
+
+export async function readJob(visit: QueueVisit, question: JobQuestion): Promise<OneJobReport> {
+  const { queue, id, number } = question
+  const job = jobReportOf(await visit.calls.jobs('Inspect', { queue, id, number }))
+  return {
+    job: job && { ...job, ...visit.rightsIn(queue), children: await readChildren(visit, job, question) },
+  }
+}
+
+async function readChildren(
+  { calls }: QueueVisit,
+  { number, steps }: JobReport,
+  { queue, step: wanted, firstChild: first }: JobQuestion,
+): Promise<JobDetails['children']> {
+  const parents = steps.filter(({ childCount }) => childCount > 0)
+  const step = parents.find(({ name }) => name === wanted) ?? parents[0]
+  if (step === undefined) return undefined
+  const { children } = await calls.jobs('Children', {
+    queue,
+    number,
+    step: step.name,
+    first,
+    limit: pageLength,
+  })
+  const items = children.map(childReportOf).map((child) => ({ ...child, result: previewOf(child.result) }))
+  return { step: step.name, ...countedPage(items, first, step.childCount) }
+}
+
+async function readSettings(
+  { calls }: QueueVisit,
+  { queue: name, firstSchedule: first }: QueueQuestion,
+): Promise<ValueOf<'settings'>> {
+  const [queue] = (await calls.jobs('Describe', { ...countsOf(name), withSettings: true })).queues
+  const all = queue === undefined ? [] : scheduleReportsOf(queue)
+  const items = all.slice(first, first + pageLength).map(({ data: _, ...schedule }) => schedule)
+  return { limits: limitTexts(queue?.settings), schedules: countedPage(items, first, all.length) }
+}
+
+async function readKeys({ calls }: QueueVisit, name: string): Promise<ValueOf<'keys'>> {
+  return (await calls.jobs('Describe', { ...countsOf(name), keysMax })).queues[0]?.keys ?? []
 }
 
 async function readJobs(
-  client: KafkaClient,
-  queue: Queue,
-  list: QueueQuestion['list'],
-): Promise<JobListPage> {
-  const { jobs, next } = await listJobs(queue, client, { ...list, limit: jobsMax })
-  return { state: list.state, jobs: jobs.map(jobOf), next }
+  { calls }: QueueVisit,
+  { queue, state, after }: QueueQuestion,
+): Promise<ValueOf<'jobs'>> {
+  const request = { queue, state: jobState[state], after, limit: pageLength, dataBytesMax: previewLength }
+  const { jobs, next, position, total } = await calls.jobs('List', request)
+  const items = jobs.map(listedJobReportOf).map((job) => ({
+    ...job,
+    stack: undefined,
+    progress: previewOf(job.progress),
+    result: previewOf(job.result),
+    error: previewOf(job.error),
+  }))
+  return { items, position, total, next: next || undefined }
 }
 
-function jobOf({ record: { value = emptyBytes }, state, status, dueMs }: FoundJob): ReportedJob {
-  return {
-    id: shortened(state.id),
-    priority: state.priority,
-    dueMs,
-    attempts: state.failures,
-    progress: jsonText(status?.progress, previewLengthMax),
-    value: Buffer.from(value.subarray(0, previewLengthMax)).toString('base64'),
-    valueBytes: value.length,
-  }
+type ValueOf<Name extends keyof QueueDetails> = Extract<QueueDetails[Name], { value: unknown }>['value']
+
+function countsOf(queue: string) {
+  return { queue, withSettings: false, keysMax: 0 }
 }
 
-async function readStatus(queue: Queue, id: string): Promise<ReportedStatus | null> {
-  const stored = await queue.statuses.get(id)
-  if (stored === undefined) return null
-  parseShaped(JSON.stringify(stored), statusShape, 'status')
-  const {
-    state,
-    timeMs,
-    attempts,
-    dueMs,
-    priority = 'normal',
-    error,
-    progress,
-    result,
-  } = statusOf(id, stored)
-  return {
-    state: shortened(state),
-    timeMs,
-    attempts,
-    dueMs,
-    priority: shortened(priority),
-    error: error && shortened(error),
-    progress: jsonText(progress, valueBytesMax),
-    result: jsonText(result, valueBytesMax),
-  }
+/** Its `next` is the position of the next page. */
+function countedPage<Item>(items: readonly Item[], position: number, total: number): Page<Item> {
+  const end = position + items.length
+  return { items, position, total, next: end < total ? `${end}` : undefined }
 }
 
-function jsonText(value: unknown, lengthMax: number): string | undefined {
-  if (value === undefined) return undefined
-  const text = JSON.stringify(value)
-  return text.length > lengthMax ? `${shortened(text, lengthMax)}…` : text
+function reportedOf(queue: QueueInfo, nowMs: number): ReportedQueue {
+  const summary = summaryOf(queue)
+  return { ...summary, oldestSeconds: summary.oldestMs && Math.max(0, nowMs - summary.oldestMs) / 1_000 }
 }
 
-async function readSchedules({ keys }: QueueVisit, queue: Queue, from: string): Promise<SchedulePage> {
-  const found = await keys.list(queue.keys.schedules, from, schedulesMax + 1)
-  const schedules = found.map(({ name, text }) => ({ name: shortened(name), facts: factsOf(text) }))
-  return { schedules: schedules.slice(0, schedulesMax), next: schedules[schedulesMax]?.name }
-}
-
-async function hasDueSchedule({ keys }: QueueVisit, queue: Queue): Promise<boolean> {
-  for (let from = '', readCount = 0; readCount < scheduleCountMax; readCount += schedulesMax) {
-    const page = await keys.list(queue.keys.schedules, from, schedulesMax + 1)
-    if (page.some(({ text }) => isScheduleDue(text, queue.time.wallMs()))) return true
-    const next = page[schedulesMax]
-    if (next === undefined) break
-    from = next.name
-  }
-  return false
-}
-
-function factsOf(text: string): Part<ScheduleFacts> {
+async function partOf<Value>(reading: Promise<Value>): Promise<Part<Value>> {
   try {
-    const { timing, missed, lastMs, nextMs } = parseValue<StoredSchedule>('its key', text)
-    parseShaped(text, scheduleShape, 'schedule')
-    return { value: { timing: shortened(timingText(timing)), missed: shortened(missed), lastMs, nextMs } }
+    return { value: await reading }
   } catch (error) {
-    if (!isQuorateError(error)) throw error
-    return { problem: error.message }
+    if (!(error instanceof GrpcError)) throw error
+    return { problem: isForbidden(error) ? 'This user may not read this.' : error.message }
   }
 }
 
-/** The letters of one partition, from the first one at or after a place on. */
-async function readLetters(letters: DeadLetters, queue: Queue, from: LetterPlace): Promise<LetterPage> {
-  const ranges = await letters.ranges()
-  const all = { topic: queue.topics.dead, ranges }
-  const range = rangeFrom(ranges, from)
-  if (range === undefined) return { ...all, letters: [], next: undefined }
-  try {
-    const { jobs, partition, end } = await letters.page(range, lettersMax)
-    const rest = rangeFrom(ranges, { partition, offset: end })
-    return {
-      ...all,
-      letters: jobs.map(letterOf),
-      next: rest && { partition: rest.partition, offset: rest.start },
-    }
-  } catch (error) {
-    // Somebody has just removed them. The end of the request ends these attempts.
-    if (isQuorateError(error, 'offset-out-of-range')) return await readLetters(letters, queue, from)
-    throw error
-  }
-}
-
-function rangeFrom(
-  ranges: readonly FoundRange[],
-  { partition, offset }: LetterPlace,
-): FoundRange | undefined {
-  return ranges
-    .map((range) =>
-      range.partition === partition ? { ...range, start: Math.max(range.start, offset) } : range,
-    )
-    .find((range) => range.partition >= partition && range.start < range.end)
-}
-
-function letterOf({ record, state }: DeadJob): ReportedLetter {
-  const { partition, offset, timestamp, value = emptyBytes } = record
-  return {
-    partition,
-    offset,
-    id: shortened(state.id),
-    timeMs: timestamp,
-    attempts: state.failures,
-    error: shortened(state.error),
-    stack: shortened(state.stack, stackLengthMax),
-    value: Buffer.from(value.subarray(0, valueBytesMax)).toString('base64'),
-    valueBytes: value.length,
-  }
-}
-
-async function partOf<Value>(client: KafkaClient, work: Promise<Value>): Promise<Part<Value>> {
-  const value = await attempt(client, work)
-  return value instanceof QuorateError ? { problem: value.message } : { value }
+function isForbidden(error: unknown): boolean {
+  return error instanceof GrpcError && error.status === grpcStatus.permissionDenied
 }

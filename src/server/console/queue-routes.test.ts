@@ -1,141 +1,95 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { Story } from '../../../test/support/kafka/job-story.ts'
-import { present, utf8Encode } from '../../base/util/index.ts'
-import type { RangeResponse } from '../../etcd/codec/index.ts'
-import { Publisher, setPartitionCount } from '../../kafka/client/index.ts'
-import { compressionCodec } from '../../kafka/codec/index.ts'
-import { noCompression } from '../../kafka/compression/index.ts'
-import { recordCompression } from '../main/record-compression.ts'
-import { kafkaRoutes, type TopicSource } from './kafka-routes.ts'
-import type { LetterPage, QueueReport, RemovalStep } from './queue-data.ts'
-import type { GroupReport } from './topic-data.ts'
-import { VisitorKeys } from './visitor-keys.ts'
+import { eventually } from '../../../test/processes/harness.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { connect } from '../../index.ts'
+import { startTestCluster } from '../../testing.ts'
+import type { OneJobReport, QueueDetails, QueueReport, RemovalStep } from './queue-data.ts'
 
-const topic = 'mail.jobs.dead'
-const numbers = (from: number, end: number): number[] =>
-  Array.from({ length: end - from }, (_, i) => from + i)
-
-/** Whoever keeps a record after its batch finds zeros. */
-const decompress: TopicSource['decompress'] = async (codec, bytes) => {
-  const records = await recordCompression.decompress(codec, bytes)
-  return { records, isPortable: true, release: () => void records.fill(0) }
-}
-
-async function startConsole() {
-  const story = await Story.start<number>(1)
-  await story.complete(story.adder.jobs.create())
-  const client = await story.complete(story.adder.link.client())
-  const services = { keys: new VisitorKeys(undefined), registry: () => assert.fail('nothing has a schema') }
-  const ask = <Report>(path: string, query = ''): Promise<Report> => {
-    const route = present(kafkaRoutes.get(`/page/${path}`), 'the route exists')
-    const question = new URLSearchParams(`${query}&queue=mail`)
-    return story.complete(route(client, question, { decompress } as TopicSource, services)) as Promise<Report>
-  }
-  const letters = async (query = ''): Promise<LetterPage> => {
-    const part = present((await ask<QueueReport>('queue', query)).queue, 'the queue exists').letters
-    return 'value' in part ? part.value : assert.fail(part.problem)
-  }
-  const addLetters = (values: readonly unknown[], partition = 0, codec: number = compressionCodec.none) => {
-    const publisher = new Publisher({
-      time: client.time,
-      client: () => client,
-      compress: recordCompression.compress,
+/** A node with access control and 250 dead letters in the queue mail. The user stranger has no permission. */
+async function startConsole(t: test.TestContext) {
+  const cluster = await startTestCluster()
+  t.after(() => cluster.close())
+  const url = `http://${cluster.endpoints[0]}`
+  const call = async (path: string, body: object): Promise<{ token: string }> =>
+    (await fetch(`${url}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) })).json() as never
+  for (const name of ['root', 'stranger']) await call('user/add', { name, password: 'secret' })
+  await call('user/grant', { user: 'root', role: 'root' })
+  await call('enable', {})
+  const client = connect(cluster.endpoints, { user: 'root', password: 'secret' })
+  t.after(() => client.close())
+  const mail = client.jobs<string>('mail')
+  const addLetters = async (data: readonly string[]): Promise<void> => {
+    const { dead } = await mail.stats()
+    await mail.addAll(data.map((each) => ({ data: each })))
+    await using _ = await mail.work(() => assert.fail('refused'), {
+      attempts: 1,
+      concurrency: 50,
+      onError() {},
     })
-    for (const value of values) {
-      const record = { partition, value: utf8Encode(JSON.stringify(value)) }
-      publisher.add({ topic, codec, timeoutMs: 5_000 }, record, { stored() {}, failed: assert.fail })
+    await eventually(
+      'dead letters',
+      async () => (await mail.stats()).dead === dead + data.length || undefined,
+    )
+  }
+  await addLetters(Array.from({ length: 250 }, (_, i) => `${i}`.repeat(300)))
+  const visit = async (name: string) => {
+    const { token } = await call('authenticate', { name, password: 'secret' })
+    return async <Report>(path: string, method = 'GET'): Promise<Report> => {
+      const response = await fetch(`${url}/page/${path}`, {
+        method,
+        headers: { authorization: token, origin: url },
+      })
+      const body = (await response.json()) as Report & { message: string }
+      return response.ok ? body : assert.fail(body.message)
     }
-    return story.complete(publisher.flush())
   }
-  return { story, client, ask, letters, addLetters }
+  return { url, mail, addLetters, visit }
 }
 
-test('one of many letters is retried in steps, the others keep their ids, and a repetition does nothing', async () => {
-  const { story, ask, addLetters } = await startConsole()
-  await addLetters(numbers(0, 300))
-  const before = await story.deadLetters()
-  const step = (): Promise<RemovalStep> => ask('queue/retry', 'partition=0&start=250&end=251')
-  assert.deepEqual(await step(), { removedCount: 0, isDone: false })
-  assert.deepEqual(await step(), { removedCount: 1, isDone: true })
-  assert.deepEqual(await step(), { removedCount: 0, isDone: true })
-  await assert.rejects(ask('queue/delete', 'partition=0&end=999'), /must name the dead letters/)
-  await assert.rejects(ask('queue/pause', 'queue=other'), /There is no such queue/)
-  assert.deepEqual(await story.deadLetters(), [...before.slice(251), ...before.slice(0, 250)])
-  const runs: unknown[] = []
-  await story.worker('worker', ({ id, data }) => runs.push([id, data]))
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 299 })
-  assert.deepEqual(runs, [[before[250]?.id, 250]])
+const jobsOf = ({ jobs }: QueueDetails) => ('value' in jobs ? jobs.value : assert.fail(jobs.problem))
+
+test('letters are removed in steps, but no more than were counted and none that came later', async (t) => {
+  if (isLeftOut(t)) return
+  const { mail, addLetters, visit } = await startConsole(t)
+  const ask = await visit('root')
+  const { queue = assert.fail() } = await ask<QueueReport>('queue?queue=mail&list=dead')
+  const remove = (query: string) => ask<RemovalStep>(`queue/delete?queue=mail&${query}`, 'POST')
+  const { number } = jobsOf(queue).items[3] ?? assert.fail()
+  assert.deepEqual(await remove(`number=${number}`), { removedCount: 1, isDone: true })
+  assert.deepEqual(await remove(`number=${number}`), { removedCount: 0, isDone: true })
+  await addLetters(['late'])
+  const until = Math.ceil(queue.readMs)
+  assert.deepEqual(await remove(`count=9&until=${until}`), { removedCount: 9, isDone: true })
+  assert.deepEqual(await remove(`count=241&until=${until}`), { removedCount: 200, isDone: false })
+  assert.deepEqual(await remove(`count=41&until=${until}`), { removedCount: 40, isDone: true })
+  assert.deepEqual(await Array.fromAsync(mail.deadLetters(), ({ data }) => data), ['late'])
+  await assert.rejects(remove('count=1'), /must name the dead letters/)
+  await assert.rejects(ask('queue/pause?queue=other', 'POST'), /There is no such queue/)
 })
 
-test('pages lead through all partitions, also of compressed letters, and have the beginning of long data', async (t) => {
-  // Simulated brokers have no codecs.
-  t.mock.method(noCompression, 'expand', recordCompression.expand)
-  t.mock.property(noCompression, 'expandedBytesMax', recordCompression.expandedBytesMax)
-  const { story, client, letters, addLetters } = await startConsole()
-  await story.complete(setPartitionCount(client, topic, 3))
-  await addLetters(
-    numbers(0, 30).map((i) => `${i}`.repeat(100)),
-    0,
-    compressionCodec.lz4,
+test('a list has the beginnings of the data, a job has all of it, and a stranger gets neither', async (t) => {
+  if (isLeftOut(t)) return
+  const { url, visit } = await startConsole(t)
+  const [ask, askAsStranger] = [await visit('root'), await visit('stranger')]
+  const pageOf = async (after = '') =>
+    jobsOf((await ask<QueueReport>(`queue?queue=mail&list=dead&after=${after}`)).queue ?? assert.fail())
+  const { items, position, total } = await pageOf((await pageOf()).next)
+  assert.deepEqual([items.length, position, total], [25, 25, 250])
+  const { id, data, dataBytes } = items[0] ?? assert.fail()
+  assert.equal(data?.length, 201)
+  const { job } = await ask<OneJobReport>(`queue/job?queue=mail&job=${id}`)
+  assert.deepEqual([job?.data?.length, job?.failures.length, job?.mayRepair], [dataBytes, 1, true])
+  assert.deepEqual(await ask('queue/job?queue=mail&job=other'), {})
+  assert.deepEqual(await ask('queue?queue=no%20name'), {})
+
+  assert.deepEqual(await askAsStranger('queue?queue=mail'), {})
+  assert.deepEqual(await askAsStranger('queues/names'), { names: [], total: 0 })
+  await assert.rejects(askAsStranger(`queue/job?queue=mail&job=${id}`), /permission denied/)
+  await assert.rejects(
+    askAsStranger(`queue/retry?queue=mail&number=${job?.number}`, 'POST'),
+    /permission denied/,
   )
-  await addLetters(['x'.repeat(100_000)], 2)
-  assert.deepEqual((await letters()).next, { partition: 0, offset: 25 })
-  const second = await letters('offset=25')
-  assert.deepEqual(
-    second.letters.map(({ value }) => atob(value)),
-    numbers(25, 30).map((i) => `"${`${i}`.repeat(100)}"`),
-  )
-  assert.deepEqual(second.next, { partition: 2, offset: 0 })
-  const last = await letters('partition=2')
-  assert.deepEqual(
-    last.letters.map(({ value, valueBytes }) => [atob(value).length, valueBytes]),
-    [[4_096, 100_002]],
-  )
-  assert.equal(last.next, undefined)
-})
-
-test('the group of a queue is neither moved nor deleted, so its jobs still run', async () => {
-  const { story, ask } = await startConsole()
-  await story.add([1, 2])
-  const refusal = { code: 'invalid-argument', message: /belongs to the job queue mail;/ }
-  for (const group of ['mail.jobs', 'mail.jobs.delayed', 'mail.jobs.high']) {
-    await assert.rejects(ask('groups/move', `group=${group}&topic=mail.jobs&to=end`), refusal)
-    await assert.rejects(ask('groups/delete', `group=${group}`), refusal)
-  }
-  await assert.rejects(ask('groups/move', 'group=other.jobs&topic=mail.jobs&to=end'), /there is no group/)
-  const runs: unknown[] = []
-  await story.worker('worker', ({ data }) => runs.push(data))
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
-  assert.deepEqual(runs.sort(), [1, 2])
-  assert.equal((await ask<GroupReport>('group', 'group=mail.jobs')).group?.queue, 'mail')
-})
-
-test('a console without keys says so, and still counts', async () => {
-  const { story, ask } = await startConsole()
-  await story.add([1])
-  await story.cluster.pass(7_000)
-  const { counts, oldestSeconds, settings } = (await ask<QueueReport>('queue')).queue ?? assert.fail()
-  assert.deepEqual(counts, { value: { pending: 1, delayed: 0, dead: 0 } })
-  assert.equal('value' in oldestSeconds && Math.floor(oldestSeconds.value ?? 0), 7)
-  assert.match('problem' in settings ? settings.problem : '', /--enable-grpc-gateway=false/)
-  await assert.rejects(ask('queue/pause'), /--enable-grpc-gateway=false/)
-})
-
-test('a change of a key runs again after a conflict, but not for ever', async () => {
-  let modRevision = 1
-  const keys = new VisitorKeys({
-    range: async () =>
-      ({ kvs: [{ modRevision, value: utf8Encode(`${modRevision}`) }] }) as unknown as RangeResponse,
-    transact: async ({ compare }) => compare.every((each) => each.modRevision === modRevision),
-  })
-  const change = (lastRevision: number): Promise<string | undefined> =>
-    keys.runTransaction(async ({ getText, put }) => {
-      const text = await getText('key')
-      if (modRevision < lastRevision) modRevision++
-      put('key', 'new')
-      return text
-    })
-  assert.equal(await change(3), '3')
-  await assert.rejects(change(100), { code: 'overloaded' })
+  for (const path of ['page/queues', 'page/queue?queue=mail', 'metrics'])
+    assert.doesNotMatch(await (await fetch(`${url}/${path}`)).text(), /mail/, path)
 })

@@ -45,8 +45,6 @@ export interface ListedGroup {
   /** Kafka's word for it, such as "Stable" or "Empty". */
   readonly state: string
   readonly lags: readonly TopicLag[]
-  /** The job queue that it belongs to. The list of all groups does not tell it. */
-  readonly queue?: string | undefined
 }
 
 export interface TopicLag {

@@ -5,7 +5,6 @@ import {
   listGroups,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
-import { queueOfGroup } from '../../kafka/jobs/index.ts'
 import { type ListQuestion, lagsOf, type Progress, pageOf, readProgress } from './group-reader.ts'
 import { attempt, partitionsOf, readOffsets } from './partial-reads.ts'
 import type { TopicDetails, TopicsReport } from './topic-data.ts'
@@ -61,7 +60,6 @@ export async function readTopics(client: KafkaClient, question: TopicsQuestion):
     groups: groups.map(({ name, state, progress }) => ({
       name,
       state,
-      queue: queueOfGroup(name, all),
       lags: lagsOf(progress, shown, offsetsOf),
     })),
     ...gaps,

@@ -19,6 +19,7 @@ import {
   createPageHandler,
   type LeaseSource,
   LockFinder,
+  QueueRoutes,
   RedisRoutes,
   type ReportedBuild,
   type TopicSource,
@@ -32,6 +33,7 @@ import {
   withSlowCallsLogged,
 } from '../monitor/index.ts'
 import { etcdServicesOf, type Parts, type SnapshotDownloads, type WiredNode } from '../wiring/index.ts'
+import { queuesForConsole } from './console-queues.ts'
 import { redisForConsole } from './console-redis.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { downloadOf } from './snapshot-download.ts'
@@ -142,6 +144,7 @@ export function createClientServer(
     replicas: () => monitor.placement(),
     history: (minutes: 1 | 60) => histories.read(minutes),
     redis: new RedisRoutes(redisForConsole(wired)),
+    queues: new QueueRoutes(queuesForConsole(wired)),
     topics: () => topics,
   }
   let topics: TopicSource | undefined

@@ -44,7 +44,7 @@ function databasesOf({ databases: { consistent, sharded } }: ServedRedis): reado
 }
 
 /** As for a call of the JSON API, whose words the page knows. */
-function userOf(
+export function userOf(
   { access }: WiredNode,
   token: string | undefined,
   certificateName: string | undefined,

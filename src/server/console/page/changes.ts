@@ -1,5 +1,4 @@
-import type { DeadRange, Removal } from '../../../kafka/jobs/index.ts'
-import type { RemovalStep } from '../queue-data.ts'
+import type { Removal, RemovalStep } from '../queue-data.ts'
 import { type KeyVersion, post, RequestError } from './api.ts'
 import { fromBase64, toAddress, toBase64 } from './bytes.ts'
 
@@ -58,19 +57,16 @@ export async function setQueuePaused(queue: string, isPaused: boolean): Promise<
   await change(`/page/queue/${isPaused ? 'pause' : 'resume'}?${new URLSearchParams({ queue })}`, {})
 }
 
-/** Does steps until the range is empty or `isWanted` says no. Yields the number of letters that each has removed. */
-export async function* removeLetters(
+/** Does one step. `letters` has the number of a job, or the count of the letters and the time until which they have come. */
+export async function removeLetters(
   queue: string,
-  { partition, start, end }: DeadRange,
+  letters: { readonly number: string } | { readonly count: string; readonly until: string },
   removal: Removal,
-  isWanted: () => boolean,
-): AsyncGenerator<number, void, undefined> {
-  const query = new URLSearchParams({ queue, partition: `${partition}`, start: `${start}`, end: `${end}` })
-  while (isWanted()) {
-    const { removedCount, isDone } = (await change(`/page/queue/${removal}?${query}`, {})) as RemovalStep
-    yield removedCount
-    if (isDone) break
-  }
+): Promise<RemovalStep> {
+  return (await change(
+    `/page/queue/${removal}?${new URLSearchParams({ queue, ...letters })}`,
+    {},
+  )) as RemovalStep
 }
 
 async function change(path: string, body: unknown): Promise<unknown> {

@@ -42,6 +42,10 @@ export class Confirmations {
     return h('button', { key: id, type: 'button', class: 'quiet danger', 'data-action': id, onClick }, label)
   }
 
+  isOpen({ id }: Action): boolean {
+    return this.#open?.action.id === id
+  }
+
   /** Closes the open question, and leaves the focus where it is. */
   dismiss(): void {
     this.#set(undefined)

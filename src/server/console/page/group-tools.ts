@@ -12,9 +12,7 @@ const places: Readonly<Record<string, string>> = {
 }
 
 /** Undefined if the group can be moved and deleted. */
-export function whyUnchangeable({ state, queue }: ListedGroup): string | undefined {
-  if (queue !== undefined)
-    return `This group belongs to the job queue ${queue}. Moving or deleting it would drop or repeat jobs.`
+export function whyUnchangeable({ state }: ListedGroup): string | undefined {
   return state === 'Empty' ? undefined : 'To move or delete this group, stop its members first.'
 }
 

@@ -55,31 +55,38 @@ export class ListChoice {
   pagerView(total: number): ComponentChild {
     if (total <= rowsPerPage && this.page === 1) return undefined
     const last = Math.max(Math.ceil(total / rowsPerPage), 1)
-    const step = (text: string, page: number): ComponentChild => {
-      const onClick = (): void => {
-        this.page = page
-        this.#chosen()
-      }
-      // A disabled button would lose the focus.
-      return h(
-        'button',
-        { type: 'button', class: 'quiet', 'aria-disabled': page === this.page, onClick },
-        text,
-      )
-    }
-    const [from, to] = [(this.page - 1) * rowsPerPage + 1, Math.min(this.page * rowsPerPage, total)]
-    return h(
-      'div',
-      { class: 'steps pager' },
-      h(
-        'span',
-        { class: 'quiet-text' },
-        `${from > to ? 'None' : `${countText(from)}–${countText(to)}`} of ${countText(total)}`,
-      ),
-      step('Previous', Math.min(Math.max(this.page - 1, 1), last)),
-      step('Next', Math.min(this.page + 1, last)),
+    const to = (page: number): (() => void) | undefined =>
+      page === this.page
+        ? undefined
+        : () => {
+            this.page = page
+            this.#chosen()
+          }
+    const position = (this.page - 1) * rowsPerPage
+    return pagerView(
+      { position, count: Math.min(rowsPerPage, total - position), total },
+      to(Math.min(Math.max(this.page - 1, 1), last)),
+      to(Math.min(this.page + 1, last)),
     )
   }
+}
+
+/** `position` is the number of rows before the page. A button without a function stays, because it may have the focus. */
+export function pagerView(
+  { position, count, total }: Readonly<Record<'position' | 'count' | 'total', number>>,
+  previous: (() => void) | undefined,
+  next: (() => void) | undefined,
+): ComponentChild {
+  const step = (text: string, onClick: (() => void) | undefined): ComponentChild =>
+    h('button', { type: 'button', class: 'quiet', 'aria-disabled': onClick === undefined, onClick }, text)
+  const shown = count <= 0 ? 'None' : `${countText(position + 1)}–${countText(position + count)}`
+  return h(
+    'div',
+    { class: 'steps pager' },
+    h('span', { class: 'quiet-text' }, `${shown} of ${countText(total)}`),
+    step('Previous', previous),
+    step('Next', next),
+  )
 }
 
 export function searchInput(label: string, value: string, typed: (text: string) => void): ComponentChild {
@@ -176,7 +183,7 @@ export function tableView(
       'tr',
       {},
       h('th', { scope: 'row' }, first),
-      others.map((cell) => h('td', {}, cell)),
+      others.map((cell, at) => h('td', { 'data-title': titles[at + 1] }, cell)),
     )
   const head = h(
     'tr',

@@ -19,6 +19,8 @@ interface NamedThings<List, Item> {
   readonly pollMs: number
   /** The options that the address of an item may have. */
   readonly options: readonly string[]
+  /** Each change of them is a step in the browser's history, so that Back stays with the item. */
+  readonly hasHistory?: boolean
   readList(query: Query, signal: AbortSignal): Promise<List>
   /** Undefined: there is none of this name. */
   readItem(name: string, options: Query, signal: AbortSignal): Promise<Item | undefined>
@@ -59,7 +61,9 @@ export function namedScreen<List extends { readonly total: number }, Item>(
   const choose: Choose = (changes) => {
     if (selected === undefined) return
     selected.options = knownOptions({ ...selected.options, ...changes })
-    replaceAddress(addressText(word, selected.name, { ...list.options, ...selected.options }))
+    const address = addressText(word, selected.name, { ...list.options, ...selected.options })
+    if (things.hasHistory && address !== location.hash) history.pushState(null, '', address)
+    else replaceAddress(address)
     void poll()
   }
 

@@ -1,46 +1,51 @@
 import { type ComponentChild, h } from 'preact'
-import type { QueueSettings } from '../../../kafka/jobs/index.ts'
-import type { Part, QueueDetails, QueueSummary, QueuesReport, SchedulePage } from '../queue-data.ts'
+import type { StateName } from '../../job-reports/index.ts'
+import type { Part, QueueDetails, QueuesReport, Quota, ReportedQueue } from '../queue-data.ts'
 import type { Tools } from './actions.ts'
-import { countText, durationText } from './format.ts'
-import { jobsView, statusView } from './jobs-view.ts'
-import { lettersView } from './letters-view.ts'
-import { factsView, searchInput, tableView } from './list-parts.ts'
+import { countText, durationText, sizeText } from './format.ts'
+import {
+  codeView,
+  escaped,
+  lastOfTrail,
+  sectionView,
+  stateView,
+  timeText,
+  trailPagerView,
+} from './job-parts.ts'
+import { jobView, type OpenJob } from './job-view.ts'
+import { columnsOfState, jobsView } from './jobs-view.ts'
+import { factsView, tableView } from './list-parts.ts'
 import { type Choose, namedScreen } from './named-screen.ts'
 import { pauseAction } from './queue-actions.ts'
-import { localTimeText } from './record-choice.ts'
 import type { Screen, Shell } from './screen.ts'
-import { type Query, readQueue, readQueues } from './topic-api.ts'
+import { type Query, readJob, readQueue, readQueues } from './topic-api.ts'
 
-const none = '–'
-const problemsMax = 3
-
-/** The columns of the list, which are also the facts of one queue. */
-const columns: Readonly<Record<string, (queue: QueueSummary) => ComponentChild>> = {
-  State: ({ settings, isStalled }) =>
-    cellView(settings, ({ isPaused }) => {
-      if (isPaused) return h('span', { class: 'tag warning' }, 'paused')
-      return isStalled
-        ? h('span', { class: 'tag bad', title: 'Jobs are due, but it has no worker.' }, 'stalled')
-        : 'running'
-    }),
-  Pending: ({ counts }) => cellView(counts, ({ pending }) => countText(pending)),
-  Delayed: ({ counts }) => cellView(counts, ({ delayed }) => countText(delayed)),
-  Dead: ({ counts }) =>
-    cellView(counts, ({ dead }) => (dead === 0 ? '0' : h('span', { class: 'tag bad' }, countText(dead)))),
-  'Oldest pending': ({ oldestSeconds }) =>
-    cellView(oldestSeconds, (seconds) => durationText(seconds ?? undefined)),
-  'Rate limit': ({ settings }) => cellView(settings, rateText),
-  Running: ({ stats, settings }) =>
-    cellView(stats, ({ running }) => {
-      const limit = 'value' in settings ? settings.value.concurrency : undefined
-      return limit === undefined ? countText(running) : `${countText(running)} of at most ${countText(limit)}`
-    }),
-  Overdue: ({ stats }) => cellView(stats, ({ overdue }) => countText(overdue)),
-  Workers: ({ stats }) => cellView(stats, ({ workers }) => countText(workers)),
+/** The `options` are those that it was read with, so its buttons lead on from what it shows. */
+interface OpenQueue {
+  readonly details: QueueDetails
+  readonly options: Query
 }
 
-/** The job queues of the cluster, or one of them with its jobs, schedules and dead letters. */
+type Column = readonly [title: string, view: (queue: ReportedQueue) => ComponentChild]
+
+/** As for the alert QuorateJobsNearQuota. */
+const quotaShareMax = 0.8
+
+/** The columns of the list, which are also the facts of one queue. */
+const columns: readonly Column[] = [
+  ['State', ({ state }) => stateView(state)],
+  ...(Object.keys(columnsOfState) as StateName[]).map(
+    (state): Column => [
+      state.charAt(0).toUpperCase() + state.slice(1),
+      ({ [state]: count }) =>
+        state === 'dead' && count > 0 ? h('span', { class: 'tag bad' }, countText(count)) : countText(count),
+    ],
+  ),
+  ['Workers', ({ workers }) => countText(workers)],
+  ['Oldest due', ({ oldestSeconds }) => durationText(oldestSeconds)],
+]
+
+/** The job queues of the cluster, one of them with its jobs, keys and schedules, or one job. */
 export function queuesScreen(shell: Shell): Screen {
   return namedScreen(shell, {
     word: 'queue',
@@ -48,130 +53,114 @@ export function queuesScreen(shell: Shell): Screen {
     title: 'Jobs',
     heading: 'Job queues',
     pollMs: 5_000,
-    options: ['list', 'after', 'job', 'schedule', 'partition', 'offset'],
+    options: ['list', 'after', 'schedule', 'job', 'number', 'step', 'child'],
+    hasHistory: true,
     readList: readQueues,
-    readItem: async (queue, options, signal) => (await readQueue({ queue, ...options }, signal)).queue,
+    readItem,
     listView,
-    itemView: (queue, choose, options) => queueView(queue, choose, options, shell.tools()),
+    itemView: (item, choose) =>
+      'details' in item ? queueView(item, choose, shell.tools()) : jobView(item, choose, shell.tools()),
   })
 }
 
-function listView({ queues }: QueuesReport, link: (name: string) => ComponentChild): ComponentChild {
-  const rows = queues.map((queue) => [link(queue.name), ...Object.values(columns).map((view) => view(queue))])
-  return [tableView('Queues', ['Queue', ...Object.keys(columns)], rows), problemsView(queues)]
+async function readItem(
+  queue: string,
+  options: Query,
+  signal: AbortSignal,
+): Promise<OpenQueue | OpenJob | undefined> {
+  const query: Record<string, string> = { ...options, queue }
+  for (const name of ['after', 'schedule', 'child']) {
+    const beginning = lastOfTrail(options[name])
+    if (beginning !== undefined) query[name] = beginning
+  }
+  if (options.job !== undefined) return { queue, job: (await readJob(query, signal)).job, options }
+  const { queue: details } = await readQueue(query, signal)
+  return details && { details, options }
+}
+
+function listView(report: QueuesReport, link: (name: string) => ComponentChild): ComponentChild {
+  const { queues } = report
+  const rows = queues.map((queue) => [link(queue.name), ...columns.map(([, view]) => view(queue))])
+  return [
+    stalledView(queues),
+    tableView('Queues', ['Queue', ...columns.map(([title]) => title)], rows),
+    quotaView(report),
+  ]
 }
 
 function queueView(
-  queue: QueueDetails,
+  { details: queue, options }: OpenQueue,
   choose: Choose,
-  options: Query,
   tools: Tools | undefined,
 ): ComponentChild {
-  const { name, settings, jobs, status, schedules, letters } = queue
-  const step = (text: string, changes: Parameters<Choose>[0]): ComponentChild =>
-    h('button', { type: 'button', class: 'quiet', onClick: () => choose(changes) }, text)
+  const { settings, keys, jobs } = queue
+  const limits = 'value' in settings ? settings.value.limits : []
   return [
     h(
       'section',
       {},
-      factsView(Object.fromEntries(Object.entries(columns).map(([title, view]) => [title, view(queue)]))),
-      problemsView([queue]),
+      factsView(Object.fromEntries([...columns.map(([title, view]) => [title, view(queue)]), ...limits])),
+      stalledView([queue]),
+      quotaView(queue),
       tools !== undefined &&
-        'value' in settings &&
-        h(
-          'div',
-          { class: 'actions' },
-          tools.confirmations.view(pauseAction(name, settings.value.isPaused, tools.refresh)),
-        ),
+        queue.mayPause &&
+        h('div', { class: 'actions' }, tools.confirmations.view(pauseAction(queue, tools.refresh))),
     ),
-    sectionView('Jobs of the queue', jobs, (page) => [
-      jobsView(page, choose),
-      h(
-        'div',
-        { class: 'steps pager' },
-        options.after !== undefined && step('First jobs', { after: undefined }),
-        page.next !== undefined && step('Next jobs', { after: page.next }),
-      ),
-    ]),
-    h(
-      'section',
-      { 'aria-label': 'Status of a job' },
-      h('h2', {}, 'Status of a job'),
-      h(
-        'div',
-        { class: 'search' },
-        searchInput('Id of a job', options.job ?? '', (job) => choose({ job: job || undefined })),
-      ),
-      status !== undefined && ('value' in status ? statusView(status.value) : problemView(status.problem)),
+    partView('Jobs of the queue', jobs, (page) =>
+      jobsView(queue, page, { trail: options.after, choose, tools }),
     ),
-    sectionView('Schedules', schedules, (page) => [
-      schedulesView(page, options.schedule === undefined),
-      h(
-        'div',
-        { class: 'steps pager' },
-        options.schedule !== undefined && step('First schedules', { schedule: undefined }),
-        page.next !== undefined && step('Next schedules', { schedule: page.next }),
-      ),
-    ]),
-    sectionView('Dead letters', letters, (page) => [
-      lettersView(name, page, tools),
-      h(
-        'div',
-        { class: 'steps pager' },
-        options.offset !== undefined && step('First letters', { partition: undefined, offset: undefined }),
-        page.next !== undefined && step('Next letters', { ...page.next }),
-      ),
+    partView('Keys with the largest backlog', keys, (all) =>
+      all.length === 0
+        ? h('p', { class: 'quiet-text' }, 'No job with a key is waiting.')
+        : tableView(
+            'Keys',
+            ['Key', 'Waiting', 'Running'],
+            all.map(({ key, waiting, running }) => [codeView(key), countText(waiting), countText(running)]),
+          ),
+    ),
+    partView('Schedules', settings, ({ schedules }) => [
+      schedules.total === 0
+        ? h('p', { class: 'quiet-text' }, 'There are no schedules.')
+        : tableView(
+            'List of schedules',
+            ['Schedule', 'When', 'Runs if missed', 'Last (your time)', 'Next'],
+            schedules.items.map(({ name, timing, missed, lastMs, nextMs }) => [
+              escaped(name),
+              escaped(timing),
+              missed,
+              timeText(lastMs),
+              timeText(nextMs),
+            ]),
+          ),
+      trailPagerView(schedules, options.schedule, (schedule) => choose({ schedule })),
     ]),
   ]
 }
 
-function schedulesView({ schedules }: SchedulePage, isFirstPage: boolean): ComponentChild {
-  if (schedules.length === 0)
-    return h('p', { class: 'quiet-text' }, `There are no ${isFirstPage ? '' : 'further '}schedules.`)
-  const timeText = (timeMs: number | undefined): string =>
-    timeMs === undefined ? none : localTimeText(timeMs)
-  const rows = schedules.map(({ name, facts }) => {
-    if ('problem' in facts)
-      return [name, h('span', { class: 'obstacle' }, `not known: ${facts.problem}`), none, none, none]
-    const { timing, missed, lastMs, nextMs } = facts.value
-    return [name, timing, missed, timeText(lastMs), timeText(nextMs)]
-  })
-  return tableView('Schedules', ['Schedule', 'When', 'Runs if missed', 'Last (your time)', 'Next'], rows)
+function stalledView(queues: readonly ReportedQueue[]): ComponentChild {
+  const text =
+    'A stalled queue has jobs that are due, and no worker. Start a worker for it. If one should be running, ' +
+    'read the log of its program: it may not reach the cluster, or lack a permission.'
+  return queues.some(({ state }) => state === 'stalled') && h('p', { class: 'notice bad' }, text)
 }
 
-function sectionView<Value>(
+function quotaView({ usedBytes, quotaBytes }: Quota): ComponentChild {
+  const use = `All queues use ${sizeText(usedBytes)} of their quota of ${sizeText(quotaBytes)}.`
+  const advice =
+    'When it is reached, no job can be added. Add workers, delete dead letters, run "quorate jobs drain --finished", ' +
+    'or raise --jobs-quota-bytes.'
+  return usedBytes > quotaShareMax * quotaBytes
+    ? h('p', { class: 'notice warning quota' }, `${use} ${advice}`)
+    : h('p', { class: 'quiet-text quota' }, use)
+}
+
+function partView<Value>(
   title: string,
   part: Part<Value>,
   view: (value: Value) => ComponentChild,
 ): ComponentChild {
-  const content = 'value' in part ? view(part.value) : problemView(part.problem)
-  return h('section', { 'aria-label': title }, h('h2', {}, title), content)
-}
-
-function cellView<Value>(part: Part<Value>, view: (value: Value) => ComponentChild): ComponentChild {
-  return 'value' in part
-    ? view(part.value)
-    : h('span', { class: 'quiet-text', title: part.problem }, 'not known')
-}
-
-function problemsView(queues: readonly QueueSummary[]): ComponentChild {
-  const parts = queues.flatMap(({ counts, stats, oldestSeconds, settings }) => [
-    counts,
-    stats,
-    oldestSeconds,
-    settings,
-  ])
-  const problems = new Set(parts.flatMap((part) => ('problem' in part ? [part.problem] : [])))
-  return [...problems].slice(0, problemsMax).map(problemView)
-}
-
-function problemView(problem: string): ComponentChild {
-  return h('p', { class: 'notice warning' }, `Not known: ${problem}`)
-}
-
-function rateText({ rateLimit }: QueueSettings): string {
-  if (rateLimit === undefined) return none
-  const { count, perMs } = rateLimit
-  const period = perMs % 1_000 === 0 ? `${countText(perMs / 1_000)} s` : `${countText(perMs)} ms`
-  return `${countText(count)} in ${period}`
+  return sectionView(
+    title,
+    'value' in part ? view(part.value) : h('p', { class: 'notice warning' }, part.problem),
+  )
 }

@@ -1,4 +1,4 @@
-import type { QueueReport, QueuesReport } from '../queue-data.ts'
+import type { OneJobReport, QueueReport, QueuesReport } from '../queue-data.ts'
 import type { SubjectReport } from '../schema-data.ts'
 import type { GroupReport, GroupsReport, NamesReport, ScanReport, TopicsReport } from '../topic-data.ts'
 import { addressText } from './address.ts'
@@ -29,6 +29,10 @@ export function readQueues(query: Query, signal: AbortSignal): Promise<QueuesRep
 
 export function readQueue(query: Query, signal: AbortSignal): Promise<QueueReport> {
   return ask('queue', query, signal)
+}
+
+export function readJob(query: Query, signal: AbortSignal): Promise<OneJobReport> {
+  return ask('queue/job', query, signal)
 }
 
 export function readSubjects(query: Query, signal: AbortSignal): Promise<NamesReport> {
