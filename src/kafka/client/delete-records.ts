@@ -43,11 +43,3 @@ export async function deleteRecords(client: KafkaClient, deletions: readonly Del
   client.forgetLeaders()
   throw new QuorateError('topic-not-found', `the topic ${replaced.topic} was deleted and created again`)
 }
-
-/** Checks that the user may delete the records of these topics, and deletes nothing. Error: `permission-denied`. */
-export function checkDeletion(client: KafkaClient, topics: readonly string[]): Promise<void> {
-  return deleteRecords(
-    client,
-    topics.map((topic) => ({ topic, topicId: zeroUuid, partition: 0, offset: 0 })),
-  )
-}

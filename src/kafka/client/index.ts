@@ -26,7 +26,7 @@
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
 export { KafkaClient, type TopicPartition } from './client.ts'
 export { Consumer, type ConsumerEvent } from './consumer.ts'
-export { checkDeletion, type Deletion, deleteRecords } from './delete-records.ts'
+export { type Deletion, deleteRecords } from './delete-records.ts'
 export { type Assignment, type Generation, GroupMember } from './group-member.ts'
 export { configureGroup, groupSettings } from './group-settings.ts'
 export {

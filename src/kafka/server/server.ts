@@ -66,8 +66,6 @@ export interface KafkaServer {
   readonly counts: Readonly<KafkaCounts>
   /** The share groups in the partitions that this node leads. */
   measureShares(): Promise<MeasuredShares>
-  /** Returns the number of members of a share group, or undefined if another node coordinates it. */
-  shareMemberCount(group: string): number | undefined
   /**
    * Accepts clients at an address; it can be called for several. With `isLoginRequired`, clients there must authenticate, even
    * while there is no access control. `network` replaces that of the options. Errors: `address-in-use`, `address-invalid`.
@@ -125,8 +123,6 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
   return {
     counts,
     measureShares: () => shares.measures.read(),
-    shareMemberCount: (group) =>
-      groups.useIfHosted(group, (all) => all.shares.describe(group)?.members.length ?? 0),
     listen: (address, isLoginRequired, other) => connections.listen(address, isLoginRequired, other),
     async stop() {
       groups.stop()

@@ -17,7 +17,7 @@ import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
 import { afterLastPartition, holdsPartitions } from './temporary-broker.ts'
 
-export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'shareMemberCount' | 'stop'> {
+export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
   readonly access: KafkaAccess
   openLocalRoute(): Promise<LocalRoute>
