@@ -40,7 +40,11 @@ export async function runWait(calls: QueueCalls): Promise<void> {
 }
 
 function printStatus(args: KeyArguments, status: JobStatus): void {
-  if (args.isJson) return printJson(status)
+  if (args.isJson) printJson(status)
+  else printStatusLines(status)
+}
+
+function printStatusLines(status: JobStatus): void {
   const { state, timeMs, attempts, dueMs, error, priority, key, progress, result } = status
   printTable(
     ['STATE', 'SINCE', 'FAILED', 'DUE', 'ERROR'],

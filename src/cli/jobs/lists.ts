@@ -46,7 +46,7 @@ export async function runJobs(calls: QueueCalls, state: StateName): Promise<void
 }
 
 function lineOf(job: ListedJobReport): string {
-  const { id, state, priority, key, data = '-', progress, result, error } = job
+  const { id, state, priority, key, data = '-', progress, result, error = '' } = job
   const time = timeOf(job.dueMs ?? job.timeMs)
   if (state === 'dead') return `${time}  ${id}  ${error}`
   return [time, id, priority, data, ...labelled({ key, progress, result: previewOf(result) })].join('  ')

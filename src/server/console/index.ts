@@ -12,7 +12,7 @@
  * Invariants
  * 1. Only a user who has logged in can change something through the console, and nobody at the addresses of `--listen-web-urls`.
  * 2. Another web site can neither read nor write through the browser of a visitor (page-rules).
- * 3. Keys and jobs come from the gRPC services, and topics through a Kafka client, so users see only what their permissions allow.
+ * 3. Keys and jobs come from the gRPC services, and topics through a Kafka client, so users see only what they may.
  * 4. A node that nobody looks at spends nothing on the console but a sample for its charts every five seconds.
  * 5. Redis data is read in an ordinary session of the user. Looking creates no group, and is neither a use of a key nor a hit.
  * 6. What could not be read is named, and never shown as nothing or as zero.

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { GrowingSum } from './growing-sum.ts'
-import { streamFamilies } from './stream-metrics.ts'
 import { metricText } from './metric-text.ts'
+import { streamFamilies } from './stream-metrics.ts'
 import type { MeasuredTopics } from './topic-measures.ts'
 import { topicFamilies } from './topic-metrics.ts'
 

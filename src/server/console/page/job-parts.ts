@@ -44,7 +44,7 @@ export function sectionView(title: string, ...content: ComponentChild[]): Compon
   return h('section', { key: title, 'aria-label': title }, h('h2', {}, title), ...content)
 }
 
-/** The server tells only where the next page begins. So a *trail* in the address has the beginnings of the pages up to this one. */
+/** The server tells only where the next page begins, so a *trail* in the address has the beginnings of all pages so far. */
 export function lastOfTrail(trail = ''): string | undefined {
   return trail.split('.').at(-1) || undefined
 }
