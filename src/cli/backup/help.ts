@@ -5,7 +5,7 @@ const passwordFlag = `  --root-password-file FILE
         A new password for the user root, if the saved one is lost`
 
 export const backupHelp: string = `Saves everything in a cluster, and starts a new cluster from it:
-keys, leases, users, topics, offsets, schemas and Redis data.
+keys, leases, users, job queues, topics, offsets, schemas and Redis data.
 
 Usage:
   quorate backup save PLACE [--endpoints URL]     while clients go on; it needs a majority of every group
@@ -14,7 +14,7 @@ Usage:
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data
   quorate backup restore PLACE --data-dir PATH    creates the data directory of one member
   quorate backup restore PLACE --cluster          creates those of all three nodes of "quorate cluster"
-  quorate backup restore-part PLACE --topic NAME  brings one part back into the running cluster; also --prefix, --redis-db
+  quorate backup restore-part PLACE --topic NAME  brings one part back into the running cluster; or another kind, see below
 
 PLACE is a directory, s3://BUCKET/PREFIX or file:///PATH. The next save there reads only the new records of topics. In a directory
 it replaces the backup when the new one is complete. At a URL it adds one. Nodes with --backup-url save there continuously.
@@ -39,6 +39,8 @@ restore-part shows its plan first. After an interruption, run it again:
         With its offsets and settings, and the committed offsets of its groups. It needs the role root
   --prefix PREFIX
         The keys that begin with it. Those with an ordinary lease are left out, and a TTL keeps its end
+  --queue NAME
+        A job queue with its settings, schedules, jobs and steps. Running jobs wait again. It needs the role root
   --redis-db NUMBER
         One Redis database with its TTLs: 0 to 15, or "cluster" for that of Redis Cluster
   --as NAME
@@ -73,7 +75,8 @@ Usage:
 
 FILE can also be the data directory of an etcd that is stopped, for status and restore.
 
-A snapshot has all keys with their revisions and leases, and all users and roles. It has no topics, unless each command also gets:
+A snapshot has all keys with their revisions and leases, all users and roles, and the job queues.
+It has no topics, unless each command also gets:
 
   --topics DIRECTORY
         Has the records, settings and consumer groups of all topics. The next save into the same directory adds what is new.

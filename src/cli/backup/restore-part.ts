@@ -10,6 +10,7 @@ import {
   type PartRestore,
   prepareDatabase,
   prepareKeys,
+  prepareQueue,
   prepareTopic,
   RedisCalls,
 } from '../../server/backup/parts/index.ts'
@@ -17,6 +18,7 @@ import {
   gapWarning,
   parseRestoreTime,
   readSavedPrefix,
+  readSavedQueue,
   readSavedRedis,
   readSavedTopic,
   readStateInStore,
@@ -50,10 +52,15 @@ const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const
 export const partFlags: Flags = {
   ...connectionFlags,
-  ...{ topic: text, prefix: text, 'redis-db': text, as: text },
+  ...{ topic: text, queue: text, prefix: text, 'redis-db': text, as: text },
   ...{ replace: isSet, keep: isSet, 'dry-run': isSet },
 }
-const kinds: Readonly<Record<string, Connect>> = { topic: forTopic, prefix: forKeys, 'redis-db': forDatabase }
+const kinds: Readonly<Record<string, Connect>> = {
+  topic: forTopic,
+  queue: forQueue,
+  prefix: forKeys,
+  'redis-db': forDatabase,
+}
 /** Without a terminal, the progress goes into a log. */
 const loggedProgressMs = 10_000
 
@@ -86,7 +93,7 @@ export async function runRestorePart(args: ClientArguments, place: string): Prom
 function wantedBy(args: ClientArguments): Promise<Wanted> {
   const [given, other] = Object.entries(kinds).filter(([flag]) => args.text(flag) !== undefined)
   if (given === undefined || other !== undefined)
-    throw invalid('name one part, with --topic, --prefix or --redis-db')
+    throw invalid('name one part, with --topic, --queue, --prefix or --redis-db')
   if (args.has('replace') && args.has('keep'))
     throw invalid('--replace deletes what the target has, and --keep keeps it: give one')
   if (args.text('as') === '') throw invalid('--as must not be empty')
@@ -107,6 +114,20 @@ async function forTopic(...[args, name, options]: Parameters<Connect>): Promise<
     async open(state) {
       const part = await readSavedTopic(state, name)
       return { part, restore: await prepareTopic(cluster, { ...part, ...options }) }
+    },
+    close: () => cluster.close(),
+  }
+}
+
+async function forQueue(...[args, name, options]: Parameters<Connect>): Promise<Wanted> {
+  if (options.onConflict === 'keep')
+    throw invalid('--keep is not for a queue: restore it beside the other with --as')
+  const cluster = await ClusterCalls.open(args)
+  return {
+    title: `the queue ${name}`,
+    async open(state, scratch) {
+      const part = await readSavedQueue(state, name, scratch)
+      return { part, restore: await prepareQueue(cluster, { ...part, ...options }) }
     },
     close: () => cluster.close(),
   }

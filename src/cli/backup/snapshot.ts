@@ -2,12 +2,13 @@
 
 import { print } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { backupStatus } from '../../etcd/backup/index.ts'
+import { backupStatus, countJobs } from '../../etcd/backup/index.ts'
 import { type BackupRow, withOpenTopics } from '../../kafka/backup/index.ts'
 import {
   type ClusterSource,
   checkTopicDirectory,
   hasManifest,
+  jobsText,
   passwordWarning,
   saveSnapshot,
   saveTopicDirectory,
@@ -26,6 +27,7 @@ import { memberArguments, restoreByFlags, restoreFlags } from './restore-flags.t
 const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const
 const noRedis = 'Redis data is not in it. "quorate backup save DIRECTORY" saves everything.'
+const onlyWithJobs = 'A restore into etcd, or into a Quorate up to 0.3, leaves them out.'
 const noTopics = 'Topics are not in it: no records, groups, schemas or webhooks.'
 
 export async function runSnapshot([verb = '', ...args]: readonly string[]): Promise<void> {
@@ -57,8 +59,9 @@ async function runSave(args: ClientArguments): Promise<void> {
     const lines: string[] = []
     const save = (source: ClusterSource, beginning?: readonly BackupRow[]): Promise<unknown> =>
       saveSnapshot(source, path, async (partPath) => {
-        const { revision, totalSize, warning } = await withBackup(partPath, 'required', (backup) => ({
+        const { revision, totalSize, jobs, warning } = await withBackup(partPath, 'required', (backup) => ({
           ...backupStatus(backup),
+          jobs: countJobs(backup.jobRows()),
           warning: passwordWarning(backup),
         }))
         const saved =
@@ -67,6 +70,7 @@ async function runSave(args: ClientArguments): Promise<void> {
         const isEtcd = topics === undefined && (await viewOf(client).catch(() => 'unknown')) === undefined
         lines.push(
           `saved ${path}: revision ${revision}, ${totalSize} bytes`,
+          ...(jobs === undefined ? [] : [`It has ${jobsText(jobs)}. ${onlyWithJobs}`]),
           ...(isEtcd ? [] : [saved, noRedis]),
         )
         if (warning !== undefined) lines.push(warning)
@@ -81,7 +85,10 @@ async function runSave(args: ClientArguments): Promise<void> {
 }
 
 async function runStatus(args: ClientArguments): Promise<void> {
-  const status = await withBackup(fileOf(args), 'if-present', backupStatus)
+  const status = await withBackup(fileOf(args), 'if-present', (backup) => ({
+    ...backupStatus(backup),
+    jobs: countJobs(backup.jobRows()),
+  }))
   const directory = args.text('topics')
   const topics = directory === undefined ? undefined : (await checkTopicDirectory(directory)).status
   if (args.isJson) {
@@ -93,6 +100,8 @@ async function runStatus(args: ClientArguments): Promise<void> {
   printTable(titles, [
     [hash?.toString(16), String(revision), String(totalKey), String(totalSize), version || undefined],
   ])
+  if (status.jobs !== undefined)
+    printTable(['QUEUES', 'JOBS'], [[status.jobs.queueCount, status.jobs.jobCount]])
   if (topics === undefined) return
   const { groups, partitions, bytes } = topics
   printTable(

@@ -26,6 +26,7 @@ export async function runTrialNode([directory = '', revision = '']: readonly str
   )
   const data: TrialData = {
     keyCount: keys.kind === 'range' ? keys.count : 0,
+    queueCount: await server.jobs.readLocally((jobs) => jobs.queues().reduce((count) => count + 1, 0)),
     ends: await readPartitions(server),
     redisKeyCount: await readRedis(server),
   }

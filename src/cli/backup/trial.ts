@@ -3,6 +3,8 @@ import { configFromFlags, parseFlags, type ServerConfig } from '../../server/mai
 
 export interface TrialData {
   readonly keyCount: number
+  /** Jobs expire, so only their queues are counted. */
+  readonly queueCount: number
   /** The offset up to which each partition was read. */
   readonly ends: Readonly<Record<string, number>>
   readonly redisKeyCount: number
@@ -20,6 +22,8 @@ export function trialConfigOf(directory: string): ServerConfig {
 /** How the restored data falls short of the saved. Redis keys expire, and a restore appends markers to partitions. */
 export function shortfallOf(saved: Omit<TrialData, 'redisKeyCount'>, found: TrialData): string | undefined {
   if (found.keyCount !== saved.keyCount) return `has ${found.keyCount} keys instead of ${saved.keyCount}`
+  if (found.queueCount < saved.queueCount)
+    return `has ${found.queueCount} job queues instead of ${saved.queueCount}`
   const [name, end] =
     Object.entries(saved.ends).find(([each, offset]) => (found.ends[each] ?? -1) < offset) ?? []
   return name === undefined ? undefined : `does not have the partition ${name} up to offset ${end}`

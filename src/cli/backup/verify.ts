@@ -9,7 +9,7 @@ import { shortfallOf, type TrialData, trialCommand, trialConfigOf } from './tria
 
 /** Restores into a scratch directory, and reads everything from a node there. Errors: `data-damaged`, `stopped`, of a restore. */
 export async function verifyBackup(args: ClientArguments, backup: CheckedBackup): Promise<TrialData> {
-  const { keyCount, revision } = backup.manifest.parts.keys
+  const { keyCount, revision, jobs } = backup.manifest.parts.keys
   const found = await withScratch(args, async (directory) => {
     await restoreByFlags(args, trialConfigOf(directory), (member) => restoreBackup(backup, member))
     return await readBack(directory, revision)
@@ -17,7 +17,7 @@ export async function verifyBackup(args: ClientArguments, backup: CheckedBackup)
   const ends = Object.fromEntries(
     backup.topics.rows.flatMap((row) => (row.kind === 'partition' ? [[row.name, row.end]] : [])),
   )
-  const shortfall = shortfallOf({ keyCount, ends }, found)
+  const shortfall = shortfallOf({ keyCount, queueCount: jobs?.queueCount ?? 0, ends }, found)
   if (shortfall === undefined) return found
   throw new QuorateError('data-damaged', `a node that is restored from this backup ${shortfall}`)
 }

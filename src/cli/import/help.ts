@@ -19,6 +19,7 @@ The users of an ACL file replace those of the same names. Access control must be
 From etcd, keys, leases, users and roles are copied. The keys get new revisions. Leases keep their ids, and are
 renewed while the import runs and they live in the source.
 To keep revisions, start a new cluster with "quorate snapshot restore" instead, which reads the same files.
+Only that keeps the job queues in a snapshot of Quorate: an import leaves them out.
 
 To move without a long pause: start the import, wait until it follows the changes, stop the writers, press Ctrl-C, and start the
 writers with the addresses of Quorate.

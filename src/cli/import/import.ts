@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs'
 import { Progress, print, printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { type BackupFile, withBackup } from '../../server/backup/files/index.ts'
+import { countJobs } from '../../etcd/backup/index.ts'
+import { type BackupFile, jobsText, withBackup } from '../../server/backup/files/index.ts'
 import { isAclFile, runAclImport } from '../import-redis/acl-import.ts'
 import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
@@ -62,7 +63,13 @@ export async function runImport(values: readonly string[]): Promise<void> {
   const check = args.has('skip-hash-check') ? 'never' : 'required'
   await withBackup(from, check, async (backup, file) => {
     const source = new BackupSource(backup)
+    const jobs = countJobs(backup.jobRows())
     file.endProgress()
+    if (jobs !== undefined)
+      printMessage(
+        `The import leaves out ${jobsText(jobs)}. "quorate snapshot restore" keeps them, and ` +
+          '"quorate backup restore-part --queue" brings a queue of a backup into a running cluster.\n',
+      )
     await copyFrom(source, args, (copy) => copyOnce(copy, file))
   })
 }

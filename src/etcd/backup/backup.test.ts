@@ -382,20 +382,20 @@ test('a state without keys is saved and restored', () => {
 
 test('revisions that etcd skipped count, although they have no key', () => {
   const writer = new BoltWriter()
-  writer.beginBucket(utf8Encode('key'))
-  writer.put(encodeRevision(70, 0), new Uint8Array(0))
-  writer.endBucket()
+  const bucket = writer.beginBucket(utf8Encode('key'))
+  bucket.put(encodeRevision(70, 0), new Uint8Array(0))
+  bucket.end()
   const head = writer.finish()
   assert.equal(restore(sourceOf(Buffer.concat([head, writer.take()]))).revision, 70)
 })
 
 test('a backup that lacks a change is refused, unless its history is given up', () => {
   const writer = new BoltWriter()
-  writer.beginBucket(utf8Encode('key'))
+  const bucket = writer.beginBucket(utf8Encode('key'))
   const key = utf8Encode('k')
   const record = { isPut: true, key, value: key, createRevision: 3, version: 1, lease: 0n }
-  writer.put(encodeRevision(3, 0), encodeChange({ kind: 'change', revision: 3, sub: 0, record }))
-  writer.endBucket()
+  bucket.put(encodeRevision(3, 0), encodeChange({ kind: 'change', revision: 3, sub: 0, record }))
+  bucket.end()
   const head = writer.finish()
   const file = sourceOf(Buffer.concat([head, writer.take()]))
   assert.throws(() => restoredState(openBackup(file), unchanged), /revision 2 is missing/)

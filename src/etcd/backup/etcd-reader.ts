@@ -1,6 +1,6 @@
 import { crc32c, emptyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { BoltReader } from '../bbolt/index.ts'
-import type { StateItem } from '../mvcc/index.ts'
+import type { JobTableRow, StateItem } from '../mvcc/index.ts'
 import { accessEntriesOf } from './access-buckets.ts'
 import {
   bucketNames,
@@ -10,6 +10,7 @@ import {
   decodeRevision,
   metaNames,
 } from './etcd-schema.ts'
+import { jobChangesIn, withoutDeleted } from './job-rows.ts'
 
 /** CRC-32C over all buckets, as `etcdctl snapshot status` prints it. Reads the whole database. Error: `data-damaged`. */
 export function hashOfDatabase(file: BoltReader): number {
@@ -48,6 +49,11 @@ export function* itemsOfDatabase(
   const compactRevision = Math.max(skipped, ...compactions)
   // A compaction can remove the change of its own revision.
   return { revision: Math.max(last, compactRevision), compactRevision }
+}
+
+/** The rows of the job queues, in no order. */
+export function jobRowsOfDatabase(file: BoltReader): Iterable<JobTableRow> {
+  return withoutDeleted(jobChangesIn(file.pairs(bucketNames.jobs).map(({ value }) => value)))
 }
 
 /** The entry of the log that the database has applied last. 0 if it does not say so. */

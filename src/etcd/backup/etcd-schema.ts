@@ -20,8 +20,9 @@ export const bucketNames = {
   members: 'members',
   removedMembers: 'members_removed',
   meta: 'meta',
-  /** Not of etcd, which leaves it as it is. */
+  /** These two are not of etcd, which leaves them as they are. */
   quorate: 'quorate',
+  jobs: 'quorateJobs',
 } as const
 
 /** The keys in `meta`. */

@@ -1,6 +1,6 @@
 import { assert, compareBytes, compareIds, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
-import { BoltWriter } from '../bbolt/index.ts'
+import { BoltWriter, type BucketWriter } from '../bbolt/index.ts'
 import { type StateItem, StateItemReader } from '../mvcc/index.ts'
 import { accessBuckets, isAccessEntry } from './access-buckets.ts'
 import {
@@ -13,6 +13,7 @@ import {
   type Lease,
   metaNames,
 } from './etcd-schema.ts'
+import { JobChunkWriter } from './job-rows.ts'
 
 /** The etcd release whose API Quorate announces, as the version of its files. */
 export const storageVersion = '3.6.0'
@@ -37,13 +38,16 @@ type Pair = readonly [key: Uint8Array, value: Uint8Array]
 const leasesPerStep = 512
 
 /**
- * Turns a snapshot of the state into a database of etcd, in one pass. The changes go straight to the file; only the leases are
- * in memory until the end. As for `BoltWriter`, the bytes of `take` begin at `headSize`.
+ * Turns a snapshot of the state into a database of etcd, in one pass. Changes and the rows of jobs go straight to the file; only
+ * the leases are in memory until the end. As for `BoltWriter`, the bytes of `take` begin at `headSize`.
  */
 export class EtcdWriter {
   static readonly headSize: number = BoltWriter.headSize
   readonly #cluster: ClusterFacts
   readonly #file = new BoltWriter()
+  /** Undefined until there is a row. Its keys only count, because rows that have changed meanwhile come out of order. */
+  #jobs: BucketWriter | undefined
+  #jobChunkCount = 0
 
   constructor(cluster: ClusterFacts) {
     this.#cluster = cluster
@@ -70,14 +74,16 @@ export class EtcdWriter {
     const access: CatalogEntry[] = []
     let head: Head | undefined
     let hasChanges = false
-    this.#file.beginBucket(utf8Encode(bucketNames.keys))
+    const jobChunks = new JobChunkWriter()
+    const keys = this.#file.beginBucket(utf8Encode(bucketNames.keys))
     for (let chunk = nextChunk(); chunk !== undefined; chunk = nextChunk()) {
       for (const item of items.write(chunk)) {
         if (item.kind === 'change') {
           const { revision, sub, record } = item
-          this.#file.put(encodeRevision(revision, sub, !record.isPut), encodeChange(item))
+          keys.put(encodeRevision(revision, sub, !record.isPut), encodeChange(item))
           hasChanges = true
         } else if (item.kind === 'lease') (hasChanges ? lateLeases : leases).push(item.lease)
+        else if (item.kind === 'job') this.#writeJobs(jobChunks.add(item))
         else if (item.kind === 'head') head = item.head
         else if (item.kind === 'catalog' && isAccessEntry(item.entry)) access.push(item.entry)
       }
@@ -85,7 +91,9 @@ export class EtcdWriter {
     }
     items.finish()
     assert(head !== undefined, 'a snapshot begins with its head')
-    this.#file.endBucket()
+    keys.end()
+    this.#writeJobs(jobChunks.take())
+    this.#jobs?.end()
     yield* this.#writeLeases(leases, lateLeases)
     this.#writeBucket(bucketNames.meta, this.#meta(head))
     const { members } = this.#cluster
@@ -98,10 +106,16 @@ export class EtcdWriter {
     return this.#file.finish()
   }
 
+  #writeJobs(chunk: Uint8Array | undefined): void {
+    if (chunk === undefined) return
+    this.#jobs ??= this.#file.beginBucket(utf8Encode(bucketNames.jobs))
+    this.#jobs.put(encodeNumber(this.#jobChunkCount++), chunk)
+  }
+
   *#writeLeases(leases: readonly Lease[], late: Lease[]): Generator<void, void, void> {
     late.sort((left, right) => compareIds(right.id, left.id))
-    const put = (lease: Lease): void => this.#file.put(encodeId(lease.id), encodeLeaseMessage(lease))
-    this.#file.beginBucket(utf8Encode(bucketNames.leases))
+    const bucket = this.#file.beginBucket(utf8Encode(bucketNames.leases))
+    const put = (lease: Lease): void => bucket.put(encodeId(lease.id), encodeLeaseMessage(lease))
     for (const [count, lease] of leases.entries()) {
       for (let next = late.at(-1); next !== undefined && next.id < lease.id; next = late.at(-1)) {
         put(next)
@@ -111,7 +125,7 @@ export class EtcdWriter {
       if (count % leasesPerStep === 0) yield
     }
     for (const lease of late.reverse()) put(lease)
-    this.#file.endBucket()
+    bucket.end()
   }
 
   #meta({ appliedIndex, appliedTerm, compactRevision }: Head): Pair[] {
@@ -137,10 +151,10 @@ export class EtcdWriter {
   }
 
   #writeBucket(name: string, pairs: readonly Pair[]): void {
-    this.#file.beginBucket(utf8Encode(name))
+    const bucket = this.#file.beginBucket(utf8Encode(name))
     for (const [key, value] of pairs.toSorted(([left], [right]) => compareBytes(left, right)))
-      this.#file.put(key, value)
-    this.#file.endBucket()
+      bucket.put(key, value)
+    bucket.end()
   }
 }
 

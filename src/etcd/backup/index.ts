@@ -12,9 +12,10 @@
  *    leave them behind.
  * 3. Users, roles and permissions are part of a backup, and so is whether access control is on. The key for tokens is not.
  * 4. A backup leaves out the state of the cluster itself: members, topics, and responses that wait for their clients.
+ * 5. The job queues are of the same moment as the keys, in a bucket that exists only if they have rows.
  *
- * Files in reading order: `etcd-schema` (the buckets), `access-buckets` (users), `etcd-writer`, `etcd-reader`, `first-format`,
- * `restored-state`, `backup-content` (the last revision alone), `etcd-log` (what a copied database lacks).
+ * Files in reading order: `etcd-schema` (the buckets), `access-buckets` (users), `job-rows`, `etcd-writer`, `etcd-reader`,
+ * `first-format`, `restored-state`, `backup-content` (the last revision alone), `etcd-log` (what a copied database lacks).
  * Source: the packages storage/schema and storage/mvcc of etcd's server 3.6. docs/internals/formats/backups.md describes the
  * files.
  */
@@ -22,6 +23,15 @@ export { accessEntriesIn } from './access-buckets.ts'
 export { BackupContent, type BackupRole, type BackupUser, backupUsers } from './backup-content.ts'
 export { changesAfter } from './etcd-log.ts'
 export { type ClusterFacts, EtcdWriter, storageVersion } from './etcd-writer.ts'
+export {
+  countJobs,
+  JobChunkWriter,
+  type JobCounts,
+  type JobRowChange,
+  jobChangesIn,
+  jobChunksOf,
+  withoutDeleted,
+} from './job-rows.ts'
 export {
   type Backup,
   backupStatus,

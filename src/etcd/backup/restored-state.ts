@@ -1,4 +1,4 @@
-import { emptyBytes, latin1FromBytes } from '../../base/util/index.ts'
+import { emptyBytes, type LeaseId, latin1FromBytes } from '../../base/util/index.ts'
 import {
   accessName,
   type Credentials,
@@ -8,10 +8,24 @@ import {
   userPrefix,
 } from '../../cluster/auth/index.ts'
 import { BoltReader, type BoltSource } from '../bbolt/index.ts'
-import { encodeStateItems, isSkipMark, RevisionGaps, type StateItem, skipEntryName } from '../mvcc/index.ts'
+import {
+  encodeStateItems,
+  isSkipMark,
+  type JobTableRow,
+  RevisionGaps,
+  type StateItem,
+  skipEntryName,
+} from '../mvcc/index.ts'
 import { hasKnownPassword, isAccessEntry } from './access-buckets.ts'
-import { appliedIndexOf, hashOfDatabase, itemsOfDatabase, versionOfDatabase } from './etcd-reader.ts'
+import {
+  appliedIndexOf,
+  hashOfDatabase,
+  itemsOfDatabase,
+  jobRowsOfDatabase,
+  versionOfDatabase,
+} from './etcd-reader.ts'
 import { isFirstFormat, itemsOfFirstFormat } from './first-format.ts'
+import { countJobs, restoredJobItems } from './job-rows.ts'
 
 /** A file with a state, in one of the formats that can be restored. */
 export interface Backup {
@@ -22,6 +36,8 @@ export interface Backup {
   readonly appliedIndex: number
   /** Leases, changes and catalog entries. Returns what is known only after them. */
   items(): Generator<StateItem, { revision: number; compactRevision: number }, void>
+  /** The rows of the job queues, in no order. They are of the same moment as the items. */
+  jobRows(): Iterable<JobTableRow>
 }
 
 /** Error `data-damaged`: the file has none of the formats, or is not whole. `items` throws it too. */
@@ -32,6 +48,7 @@ export function openBackup(source: BoltSource): Backup {
       sizeBytes: source.size,
       appliedIndex: 0,
       items: () => itemsOfFirstFormat(source),
+      jobRows: () => [],
     }
   }
   const database = new BoltReader(source)
@@ -41,6 +58,7 @@ export function openBackup(source: BoltSource): Backup {
     sizeBytes,
     appliedIndex: appliedIndexOf(database),
     items: () => itemsOfDatabase(database),
+    jobRows: () => jobRowsOfDatabase(database),
   }
 }
 
@@ -133,6 +151,7 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
   const compactRevision = bumpRevision > 0 ? revision : next.value.compactRevision
   const head = { ...restoredPlace, digest, revision, compactRevision }
   gaps.check(head)
+  countJobs(backup.jobRows())
   const skip = changes.skipsRevisions === true ? [{ name: skipEntryName, value: emptyBytes }] : []
   return {
     revision,
@@ -140,11 +159,7 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
     hasRootPassword,
     encode: (added = []) =>
       encodeStateItems(
-        restoredItems(
-          [{ kind: 'head', head }, ...[...skip, ...added].map(addedItem)],
-          backup.items(),
-          changes,
-        ),
+        restoredItems([{ kind: 'head', head }, ...[...skip, ...added].map(addedItem)], backup, changes),
       ),
   }
 }
@@ -158,11 +173,13 @@ const rootName = `${userPrefix}root`
 /** The catalog has also entries that belong to the old cluster. They name topics, whose records are not in a backup. */
 function* restoredItems(
   first: readonly StateItem[],
-  items: Iterable<StateItem>,
+  backup: Backup,
   { rootCredentials }: RestoreChanges,
 ): Generator<StateItem, void, void> {
   yield* first
-  for (const item of items) {
+  const leases = new Set<LeaseId>()
+  for (const item of backup.items()) {
+    if (item.kind === 'lease') leases.add(item.lease.id)
     if (item.kind !== 'catalog') yield item
     else if (isAccessEntry(item.entry)) {
       const { name, value } = item.entry
@@ -172,4 +189,5 @@ function* restoredItems(
       yield { kind: 'catalog', entry: { name, version: restoredPlace.appliedIndex, value: changed } }
     }
   }
+  yield* restoredJobItems(backup.jobRows(), leases)
 }

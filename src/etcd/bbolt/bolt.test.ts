@@ -24,9 +24,9 @@ function write(buckets: Buckets): Uint8Array {
   const writer = new BoltWriter()
   const parts: Uint8Array[] = []
   for (const [name, pairs] of Object.entries(buckets)) {
-    writer.beginBucket(utf8Encode(name))
-    for (const [key, value] of pairs) writer.put(utf8Encode(key), utf8Encode(value))
-    writer.endBucket()
+    const bucket = writer.beginBucket(utf8Encode(name))
+    for (const [key, value] of pairs) bucket.put(utf8Encode(key), utf8Encode(value))
+    bucket.end()
     parts.push(writer.take())
   }
   const head = writer.finish()
@@ -91,11 +91,11 @@ test('a file that was written is read back: buckets of every size, and values la
 
 test('the writer keeps only unfinished pages, however many pairs there are', () => {
   const writer = new BoltWriter()
-  writer.beginBucket(utf8Encode('key'))
+  const bucket = writer.beginBucket(utf8Encode('key'))
   let largest = 0
   let pages = 0
   for (const [key, value] of numbered(20_000, () => 100)) {
-    writer.put(utf8Encode(key), utf8Encode(value))
+    bucket.put(utf8Encode(key), utf8Encode(value))
     largest = Math.max(largest, writer.waitingBytes)
     if (writer.waitingBytes > 0) pages += writer.take().length / 4096
   }

@@ -19,4 +19,4 @@
  * Not included: changes of an existing file, buckets in buckets, and the list of free pages, which only a change needs.
  */
 export { BoltReader, type BoltSource } from './reader.ts'
-export { BoltWriter } from './writer.ts'
+export { BoltWriter, type BucketWriter } from './writer.ts'

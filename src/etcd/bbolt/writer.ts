@@ -18,10 +18,16 @@ const inlineSizeMax: number = pageSize / 4
 /** bbolt requires that a branch has two elements. */
 const branchElementsMin = 2
 
+export interface BucketWriter {
+  /** Keys come in ascending order. Both arrays must stay unchanged until the end of the bucket. */
+  put(key: Uint8Array, value: Uint8Array): void
+  end(): void
+}
+
 /**
  * Writes a file in one pass. The pages in `take` follow each other from `headSize` on, and the head comes last:
  *
- *   writer.beginBucket(name); writer.put(key, value)...; writer.endBucket()   for each bucket, in any order
+ *   bucket = writer.beginBucket(name); bucket.put(key, value)...; bucket.end()   for each bucket, also at the same time
  *   writer.finish()
  */
 export class BoltWriter {
@@ -29,12 +35,7 @@ export class BoltWriter {
   static readonly headSize: number = headPages * pageSize
   readonly #pages = new PageOutput()
   readonly #buckets: { readonly name: Uint8Array; readonly value: Uint8Array }[] = []
-  #name: Uint8Array | undefined
-  #tree: TreeWriter
-
-  constructor() {
-    this.#tree = new TreeWriter(this.#pages)
-  }
+  #openCount = 0
 
   /** Bytes of finished pages that were not taken yet. */
   get waitingBytes(): number {
@@ -46,30 +47,25 @@ export class BoltWriter {
     return this.#pages.take()
   }
 
-  beginBucket(name: Uint8Array): void {
-    assert(this.#name === undefined, 'one bucket is written at a time')
-    this.#name = name
-  }
-
-  /** Keys come in ascending order. Both arrays must stay unchanged until the end of the bucket. */
-  put(key: Uint8Array, value: Uint8Array): void {
-    assert(this.#name !== undefined, 'a pair belongs to a bucket')
-    this.#tree.put(key, value, 0)
-  }
-
-  endBucket(): void {
-    assert(this.#name !== undefined, 'a bucket ends after it began')
-    this.#buckets.push({ name: this.#name, value: this.#tree.finishBucket() })
-    this.#name = undefined
-    this.#tree = new TreeWriter(this.#pages)
+  beginBucket(name: Uint8Array): BucketWriter {
+    const tree = new TreeWriter(this.#pages)
+    this.#openCount++
+    return {
+      put: (key, value) => tree.put(key, value, 0),
+      end: () => {
+        this.#buckets.push({ name, value: tree.finishBucket() })
+        this.#openCount--
+      },
+    }
   }
 
   /** Returns the first `headSize` bytes of the file. The last pages are ready in `take`. */
   finish(): Uint8Array {
-    assert(this.#name === undefined, 'every bucket has ended')
+    assert(this.#openCount === 0, 'every bucket has ended')
     this.#buckets.sort((left, right) => compareBytes(left.name, right.name))
-    for (const { name, value } of this.#buckets) this.#tree.put(name, value, bucketFlag)
-    const root = this.#tree.finish()
+    const tree = new TreeWriter(this.#pages)
+    for (const { name, value } of this.#buckets) tree.put(name, value, bucketFlag)
+    const root = tree.finish()
     const to = new ByteWriter(BoltWriter.headSize)
     for (const transaction of [0, 1]) {
       writePageHead(to, { page: transaction, kind: pageKind.meta, count: 0, overflow: 0 })

@@ -122,15 +122,19 @@ export function writeJobsCommand(to: MessageWriter, message: JobsCommand): void 
   }
 }
 
-/** JobTask one of { attach WorkRequest=1 | detach RunId=2 | occur Occurrences=3 | copy CopiedJobs=4 } */
+/**
+ * JobTask one of { attach WorkRequest=1 | detach RunId=2 | occur Occurrences=3 | copy CopiedJobs=4 |
+ * restore RestoreCommand=5 }
+ */
 export type JobTask =
   | { readonly kind: 'attach'; readonly attach: WorkRequest }
   | { readonly kind: 'detach'; readonly detach: RunId }
   | { readonly kind: 'occur'; readonly occur: Occurrences }
   | { readonly kind: 'copy'; readonly copy: CopiedJobs }
+  | { readonly kind: 'restore'; readonly restore: RestoreCommand }
   | { readonly kind: 'none' }
 
-const fieldsOfJobTask: readonly number[] = [1, 2, 3, 4]
+const fieldsOfJobTask: readonly number[] = [1, 2, 3, 4, 5]
 export function readJobTask(reader: MessageReader): JobTask {
   let choice: JobTask = { kind: 'none' }
   while (reader.position < reader.end) {
@@ -160,6 +164,12 @@ export function readJobTask(reader: MessageReader): JobTask {
         reader.close(outer)
         break
       }
+      case 0x2a: {
+        const outer = reader.open()
+        choice = { kind: 'restore', restore: readRestoreCommand(reader) }
+        reader.close(outer)
+        break
+      }
       default:
         reader.skip(tag, fieldsOfJobTask)
     }
@@ -185,6 +195,10 @@ export function writeJobTask(to: MessageWriter, message: JobTask): void {
     case 'copy':
       writeCopiedJobs(to, message.copy)
       to.embedded(0x22, mark)
+      break
+    case 'restore':
+      writeRestoreCommand(to, message.restore)
+      to.embedded(0x2a, mark)
       break
   }
 }
@@ -435,6 +449,458 @@ export function writeTopicPosition(to: MessageWriter, message: TopicPosition): v
   to.text(0xa, message.topicId)
 }
 
+/**
+ * RestoreCommand { queue string=1, source string=2, begin RestoreBegin=3, position count=4, entries
+ * repeated RestoredEntry=5, end RestoreEnd=6 }
+ */
+export interface RestoreCommand {
+  readonly queue: string
+  readonly source: string
+  readonly begin: RestoreBegin | undefined
+  readonly position: number
+  readonly entries: readonly RestoredEntry[]
+  readonly end: RestoreEnd | undefined
+}
+
+export function decodeRestoreCommand(bytes: Uint8Array): RestoreCommand {
+  return readRestoreCommand(new MessageReader(bytes))
+}
+const fieldsOfRestoreCommand: readonly number[] = [1, 2, 3, 4, 5, 6]
+export function readRestoreCommand(reader: MessageReader): RestoreCommand {
+  let queue: string = ''
+  let source: string = ''
+  let begin: RestoreBegin | undefined
+  let position: number = 0
+  const entries: RestoredEntry[] = []
+  let end: RestoreEnd | undefined
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        queue = reader.text()
+        break
+      case 0x12:
+        source = reader.text()
+        break
+      case 0x1a: {
+        const outer = reader.open()
+        begin = readRestoreBegin(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x20:
+        position = reader.count()
+        break
+      case 0x2a: {
+        const outer = reader.open()
+        entries.push(readRestoredEntry(reader))
+        reader.close(outer)
+        break
+      }
+      case 0x32: {
+        const outer = reader.open()
+        end = readRestoreEnd(reader)
+        reader.close(outer)
+        break
+      }
+      default:
+        reader.skip(tag, fieldsOfRestoreCommand)
+    }
+  }
+  return { queue, source, begin, position, entries, end }
+}
+
+export function encodeRestoreCommand(message: RestoreCommand): Uint8Array {
+  writer.begin()
+  writeRestoreCommand(writer, message)
+  return writer.finish()
+}
+export function writeRestoreCommand(to: MessageWriter, message: RestoreCommand): void {
+  if (message.end !== undefined) {
+    const mark = to.mark()
+    writeRestoreEnd(to, message.end)
+    to.embedded(0x32, mark)
+  }
+  for (let i = message.entries.length - 1; i >= 0; i--) {
+    const mark = to.mark()
+    writeRestoredEntry(to, message.entries[i] as RestoredEntry)
+    to.embedded(0x2a, mark)
+  }
+  to.count(0x20, message.position)
+  if (message.begin !== undefined) {
+    const mark = to.mark()
+    writeRestoreBegin(to, message.begin)
+    to.embedded(0x1a, mark)
+  }
+  to.text(0x12, message.source)
+  to.text(0xa, message.queue)
+}
+
+/**
+ * RestoreBegin { settings ConfigureQueue=1, numberCount count=2, replacedNumber count=3, isMigrated
+ * bool=4 }
+ */
+export interface RestoreBegin {
+  readonly settings: ConfigureQueue | undefined
+  readonly numberCount: number
+  readonly replacedNumber: number
+  readonly isMigrated: boolean
+}
+
+const fieldsOfRestoreBegin: readonly number[] = [1, 2, 3, 4]
+export function readRestoreBegin(reader: MessageReader): RestoreBegin {
+  let settings: ConfigureQueue | undefined
+  let numberCount: number = 0
+  let replacedNumber: number = 0
+  let isMigrated: boolean = false
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa: {
+        const outer = reader.open()
+        settings = readConfigureQueue(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x10:
+        numberCount = reader.count()
+        break
+      case 0x18:
+        replacedNumber = reader.count()
+        break
+      case 0x20:
+        isMigrated = reader.bool()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreBegin)
+    }
+  }
+  return { settings, numberCount, replacedNumber, isMigrated }
+}
+
+export function writeRestoreBegin(to: MessageWriter, message: RestoreBegin): void {
+  to.bool(0x20, message.isMigrated)
+  to.count(0x18, message.replacedNumber)
+  to.count(0x10, message.numberCount)
+  if (message.settings !== undefined) {
+    const mark = to.mark()
+    writeConfigureQueue(to, message.settings)
+    to.embedded(0xa, mark)
+  }
+}
+
+/** RestoreEnd { topicId string=1, positions repeated TopicPosition=2 } */
+export interface RestoreEnd {
+  readonly topicId: string
+  readonly positions: readonly TopicPosition[]
+}
+
+const fieldsOfRestoreEnd: readonly number[] = [1, 2]
+export function readRestoreEnd(reader: MessageReader): RestoreEnd {
+  let topicId: string = ''
+  const positions: TopicPosition[] = []
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        topicId = reader.text()
+        break
+      case 0x12: {
+        const outer = reader.open()
+        positions.push(readTopicPosition(reader))
+        reader.close(outer)
+        break
+      }
+      default:
+        reader.skip(tag, fieldsOfRestoreEnd)
+    }
+  }
+  return { topicId, positions }
+}
+
+export function writeRestoreEnd(to: MessageWriter, message: RestoreEnd): void {
+  for (let i = message.positions.length - 1; i >= 0; i--) {
+    const mark = to.mark()
+    writeTopicPosition(to, message.positions[i] as TopicPosition)
+    to.embedded(0x12, mark)
+  }
+  to.text(0xa, message.topicId)
+}
+
+/** RestoredEntry one of { schedule JobSchedule=1 | job RestoredJob=2 | part RestoredPart=3 } */
+export type RestoredEntry =
+  | { readonly kind: 'schedule'; readonly schedule: JobSchedule }
+  | { readonly kind: 'job'; readonly job: RestoredJob }
+  | { readonly kind: 'part'; readonly part: RestoredPart }
+  | { readonly kind: 'none' }
+
+const fieldsOfRestoredEntry: readonly number[] = [1, 2, 3]
+export function readRestoredEntry(reader: MessageReader): RestoredEntry {
+  let choice: RestoredEntry = { kind: 'none' }
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa: {
+        const outer = reader.open()
+        choice = { kind: 'schedule', schedule: readJobSchedule(reader) }
+        reader.close(outer)
+        break
+      }
+      case 0x12: {
+        const outer = reader.open()
+        choice = { kind: 'job', job: readRestoredJob(reader) }
+        reader.close(outer)
+        break
+      }
+      case 0x1a: {
+        const outer = reader.open()
+        choice = { kind: 'part', part: readRestoredPart(reader) }
+        reader.close(outer)
+        break
+      }
+      default:
+        reader.skip(tag, fieldsOfRestoredEntry)
+    }
+  }
+  return choice
+}
+
+export function writeRestoredEntry(to: MessageWriter, message: RestoredEntry): void {
+  const mark = to.mark()
+  switch (message.kind) {
+    case 'schedule':
+      writeJobSchedule(to, message.schedule)
+      to.embedded(0xa, mark)
+      break
+    case 'job':
+      writeRestoredJob(to, message.job)
+      to.embedded(0x12, mark)
+      break
+    case 'part':
+      writeRestoredPart(to, message.part)
+      to.embedded(0x1a, mark)
+      break
+  }
+}
+
+/** RestoredJob { row JobRow=1, data DataRow=2, notes NotesRow=3 } */
+export interface RestoredJob {
+  readonly row: JobRow | undefined
+  readonly data: DataRow | undefined
+  readonly notes: NotesRow | undefined
+}
+
+const fieldsOfRestoredJob: readonly number[] = [1, 2, 3]
+export function readRestoredJob(reader: MessageReader): RestoredJob {
+  let row: JobRow | undefined
+  let data: DataRow | undefined
+  let notes: NotesRow | undefined
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa: {
+        const outer = reader.open()
+        row = readJobRow(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x12: {
+        const outer = reader.open()
+        data = readDataRow(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x1a: {
+        const outer = reader.open()
+        notes = readNotesRow(reader)
+        reader.close(outer)
+        break
+      }
+      default:
+        reader.skip(tag, fieldsOfRestoredJob)
+    }
+  }
+  return { row, data, notes }
+}
+
+export function writeRestoredJob(to: MessageWriter, message: RestoredJob): void {
+  if (message.notes !== undefined) {
+    const mark = to.mark()
+    writeNotesRow(to, message.notes)
+    to.embedded(0x1a, mark)
+  }
+  if (message.data !== undefined) {
+    const mark = to.mark()
+    writeDataRow(to, message.data)
+    to.embedded(0x12, mark)
+  }
+  if (message.row !== undefined) {
+    const mark = to.mark()
+    writeJobRow(to, message.row)
+    to.embedded(0xa, mark)
+  }
+}
+
+/** RestoredPart { job count=1, next NextRow=2, step JobStep=3, child RestoredChild=4, endsRun bool=5 } */
+export interface RestoredPart {
+  readonly job: number
+  readonly next: NextRow | undefined
+  readonly step: JobStep | undefined
+  readonly child: RestoredChild | undefined
+  readonly endsRun: boolean
+}
+
+const fieldsOfRestoredPart: readonly number[] = [1, 2, 3, 4, 5]
+export function readRestoredPart(reader: MessageReader): RestoredPart {
+  let job: number = 0
+  let next: NextRow | undefined
+  let step: JobStep | undefined
+  let child: RestoredChild | undefined
+  let endsRun: boolean = false
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0x8:
+        job = reader.count()
+        break
+      case 0x12: {
+        const outer = reader.open()
+        next = readNextRow(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x1a: {
+        const outer = reader.open()
+        step = readJobStep(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x22: {
+        const outer = reader.open()
+        child = readRestoredChild(reader)
+        reader.close(outer)
+        break
+      }
+      case 0x28:
+        endsRun = reader.bool()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoredPart)
+    }
+  }
+  return { job, next, step, child, endsRun }
+}
+
+export function writeRestoredPart(to: MessageWriter, message: RestoredPart): void {
+  to.bool(0x28, message.endsRun)
+  if (message.child !== undefined) {
+    const mark = to.mark()
+    writeRestoredChild(to, message.child)
+    to.embedded(0x22, mark)
+  }
+  if (message.step !== undefined) {
+    const mark = to.mark()
+    writeJobStep(to, message.step)
+    to.embedded(0x1a, mark)
+  }
+  if (message.next !== undefined) {
+    const mark = to.mark()
+    writeNextRow(to, message.next)
+    to.embedded(0x12, mark)
+  }
+  to.count(0x8, message.job)
+}
+
+/** RestoredChild { step string=1, child JobChild=2 } */
+export interface RestoredChild {
+  readonly step: string
+  readonly child: JobChild | undefined
+}
+
+const fieldsOfRestoredChild: readonly number[] = [1, 2]
+export function readRestoredChild(reader: MessageReader): RestoredChild {
+  let step: string = ''
+  let child: JobChild | undefined
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        step = reader.text()
+        break
+      case 0x12: {
+        const outer = reader.open()
+        child = readJobChild(reader)
+        reader.close(outer)
+        break
+      }
+      default:
+        reader.skip(tag, fieldsOfRestoredChild)
+    }
+  }
+  return { step, child }
+}
+
+export function writeRestoredChild(to: MessageWriter, message: RestoredChild): void {
+  if (message.child !== undefined) {
+    const mark = to.mark()
+    writeJobChild(to, message.child)
+    to.embedded(0x12, mark)
+  }
+  to.text(0xa, message.step)
+}
+
+/**
+ * RestoreProgress { source string=1, position count=2, numberBase count=3, numberCount count=4,
+ * isRunning bool=5 }
+ */
+export interface RestoreProgress {
+  readonly source: string
+  readonly position: number
+  readonly numberBase: number
+  readonly numberCount: number
+  readonly isRunning: boolean
+}
+
+const fieldsOfRestoreProgress: readonly number[] = [1, 2, 3, 4, 5]
+export function readRestoreProgress(reader: MessageReader): RestoreProgress {
+  let source: string = ''
+  let position: number = 0
+  let numberBase: number = 0
+  let numberCount: number = 0
+  let isRunning: boolean = false
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        source = reader.text()
+        break
+      case 0x10:
+        position = reader.count()
+        break
+      case 0x18:
+        numberBase = reader.count()
+        break
+      case 0x20:
+        numberCount = reader.count()
+        break
+      case 0x28:
+        isRunning = reader.bool()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreProgress)
+    }
+  }
+  return { source, position, numberBase, numberCount, isRunning }
+}
+
+export function writeRestoreProgress(to: MessageWriter, message: RestoreProgress): void {
+  to.bool(0x28, message.isRunning)
+  to.count(0x20, message.numberCount)
+  to.count(0x18, message.numberBase)
+  to.count(0x10, message.position)
+  to.text(0xa, message.source)
+}
+
 /** HeadRow { counter count=1, usedBytes count=2 } */
 export interface HeadRow {
   readonly counter: number
@@ -477,7 +943,8 @@ export function writeHeadRow(to: MessageWriter, message: HeadRow): void {
 /**
  * QueueRow { number count=1, name string=2, isPaused bool=3, concurrency count=4, rate JobRate=5, keys
  * KeyLimits=6, starts repeated StartCount=7, runCount count=8, dueMs count=9, scheduleDueMs count=10,
- * lineCursor count=11, isObliterated bool=12, topicId string=13, isMigrated bool=14 }
+ * lineCursor count=11, isObliterated bool=12, topicId string=13, isMigrated bool=14, restore
+ * RestoreProgress=15 }
  */
 export interface QueueRow {
   readonly number: number
@@ -494,12 +961,13 @@ export interface QueueRow {
   readonly isObliterated: boolean
   readonly topicId: string
   readonly isMigrated: boolean
+  readonly restore: RestoreProgress | undefined
 }
 
 export function decodeQueueRow(bytes: Uint8Array): QueueRow {
   return readQueueRow(new MessageReader(bytes))
 }
-const fieldsOfQueueRow: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]
+const fieldsOfQueueRow: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]
 export function readQueueRow(reader: MessageReader): QueueRow {
   let number: number = 0
   let name: string = ''
@@ -515,6 +983,7 @@ export function readQueueRow(reader: MessageReader): QueueRow {
   let isObliterated: boolean = false
   let topicId: string = ''
   let isMigrated: boolean = false
+  let restore: RestoreProgress | undefined
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -569,6 +1038,12 @@ export function readQueueRow(reader: MessageReader): QueueRow {
       case 0x70:
         isMigrated = reader.bool()
         break
+      case 0x7a: {
+        const outer = reader.open()
+        restore = readRestoreProgress(reader)
+        reader.close(outer)
+        break
+      }
       default:
         reader.skip(tag, fieldsOfQueueRow)
     }
@@ -588,6 +1063,7 @@ export function readQueueRow(reader: MessageReader): QueueRow {
     isObliterated,
     topicId,
     isMigrated,
+    restore,
   }
 }
 
@@ -597,6 +1073,11 @@ export function encodeQueueRow(message: QueueRow): Uint8Array {
   return writer.finish()
 }
 export function writeQueueRow(to: MessageWriter, message: QueueRow): void {
+  if (message.restore !== undefined) {
+    const mark = to.mark()
+    writeRestoreProgress(to, message.restore)
+    to.embedded(0x7a, mark)
+  }
   to.bool(0x70, message.isMigrated)
   to.text(0x6a, message.topicId)
   to.bool(0x60, message.isObliterated)

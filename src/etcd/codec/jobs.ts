@@ -2891,7 +2891,8 @@ export function writeDescribeQueuesResponse(to: MessageWriter, message: Describe
  * QueueInfo { name string=1, waiting count=2, delayed count=3, running count=4, sleeping count=5,
  * finished count=6, cancelled count=7, dead count=8, overdue count=9, workers count=10,
  * oldestPendingMs count=11, nextWorkMs count=12, isPaused bool=13, hasDueSchedule bool=14, settings
- * ConfigureQueue=15, schedules repeated JobSchedule=16, keys repeated KeyBacklog=17, runs count=18 }
+ * ConfigureQueue=15, schedules repeated JobSchedule=16, keys repeated KeyBacklog=17, runs count=18,
+ * hasTopics bool=19 }
  */
 export interface QueueInfo {
   readonly name: string
@@ -2912,9 +2913,12 @@ export interface QueueInfo {
   readonly schedules: readonly JobSchedule[]
   readonly keys: readonly KeyBacklog[]
   readonly runs: number
+  readonly hasTopics: boolean
 }
 
-const fieldsOfQueueInfo: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18]
+const fieldsOfQueueInfo: readonly number[] = [
+  1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19,
+]
 export function readQueueInfo(reader: MessageReader): QueueInfo {
   let name: string = ''
   let waiting: number = 0
@@ -2934,6 +2938,7 @@ export function readQueueInfo(reader: MessageReader): QueueInfo {
   const schedules: JobSchedule[] = []
   const keys: KeyBacklog[] = []
   let runs: number = 0
+  let hasTopics: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -3000,6 +3005,9 @@ export function readQueueInfo(reader: MessageReader): QueueInfo {
       case 0x90:
         runs = reader.count()
         break
+      case 0x98:
+        hasTopics = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfQueueInfo)
     }
@@ -3023,10 +3031,12 @@ export function readQueueInfo(reader: MessageReader): QueueInfo {
     schedules,
     keys,
     runs,
+    hasTopics,
   }
 }
 
 export function writeQueueInfo(to: MessageWriter, message: QueueInfo): void {
+  to.bool(0x98, message.hasTopics)
   to.count(0x90, message.runs)
   for (let i = message.keys.length - 1; i >= 0; i--) {
     const mark = to.mark()

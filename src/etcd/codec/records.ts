@@ -562,6 +562,111 @@ export function writeRestoreTopicResponse(to: MessageWriter, message: RestoreTop
   to.text(0xa, message.json)
 }
 
+/** RestoreQueueRequest { step bytes=1 } */
+export interface RestoreQueueRequest {
+  readonly step: Uint8Array
+}
+
+export function decodeRestoreQueueRequest(bytes: Uint8Array): RestoreQueueRequest {
+  return readRestoreQueueRequest(new MessageReader(bytes))
+}
+const fieldsOfRestoreQueueRequest: readonly number[] = [1]
+export function readRestoreQueueRequest(reader: MessageReader): RestoreQueueRequest {
+  let step: Uint8Array = emptyBytes
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        step = reader.byteString()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreQueueRequest)
+    }
+  }
+  return { step }
+}
+
+export function encodeRestoreQueueRequest(message: RestoreQueueRequest): Uint8Array {
+  writer.begin()
+  writeRestoreQueueRequest(writer, message)
+  return writer.finish()
+}
+export function writeRestoreQueueRequest(to: MessageWriter, message: RestoreQueueRequest): void {
+  to.byteString(0xa, message.step)
+}
+
+/**
+ * RestoreQueueResponse { number count=1, source string=2, position count=3, isRestoring bool=4,
+ * workers count=5, usedBytes count=6, quotaBytes count=7 }
+ */
+export interface RestoreQueueResponse {
+  readonly number: number
+  readonly source: string
+  readonly position: number
+  readonly isRestoring: boolean
+  readonly workers: number
+  readonly usedBytes: number
+  readonly quotaBytes: number
+}
+
+export function decodeRestoreQueueResponse(bytes: Uint8Array): RestoreQueueResponse {
+  return readRestoreQueueResponse(new MessageReader(bytes))
+}
+const fieldsOfRestoreQueueResponse: readonly number[] = [1, 2, 3, 4, 5, 6, 7]
+export function readRestoreQueueResponse(reader: MessageReader): RestoreQueueResponse {
+  let number: number = 0
+  let source: string = ''
+  let position: number = 0
+  let isRestoring: boolean = false
+  let workers: number = 0
+  let usedBytes: number = 0
+  let quotaBytes: number = 0
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0x8:
+        number = reader.count()
+        break
+      case 0x12:
+        source = reader.text()
+        break
+      case 0x18:
+        position = reader.count()
+        break
+      case 0x20:
+        isRestoring = reader.bool()
+        break
+      case 0x28:
+        workers = reader.count()
+        break
+      case 0x30:
+        usedBytes = reader.count()
+        break
+      case 0x38:
+        quotaBytes = reader.count()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreQueueResponse)
+    }
+  }
+  return { number, source, position, isRestoring, workers, usedBytes, quotaBytes }
+}
+
+export function encodeRestoreQueueResponse(message: RestoreQueueResponse): Uint8Array {
+  writer.begin()
+  writeRestoreQueueResponse(writer, message)
+  return writer.finish()
+}
+export function writeRestoreQueueResponse(to: MessageWriter, message: RestoreQueueResponse): void {
+  to.count(0x38, message.quotaBytes)
+  to.count(0x30, message.usedBytes)
+  to.count(0x28, message.workers)
+  to.bool(0x20, message.isRestoring)
+  to.count(0x18, message.position)
+  to.text(0x12, message.source)
+  to.count(0x8, message.number)
+}
+
 /** MembersViewRequest {  } */
 export type MembersViewRequest = object
 

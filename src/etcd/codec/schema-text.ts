@@ -198,6 +198,11 @@ message RestoreTopicRequest
   string step 1; bytes batches 2
 message RestoreTopicResponse
   string json 1
+message RestoreQueueRequest
+  bytes step 1
+message RestoreQueueResponse
+  int64 number 1; string source 2; int64 position 3; bool is_restoring 4; int64 workers 5
+  int64 used_bytes 6; int64 quota_bytes 7
 message MembersViewRequest
 message MembersViewResponse
   ResponseHeader header 1; uint64 coordinator 2; repeated MemberView members 3
@@ -363,7 +368,7 @@ message QueueInfo
   string name 1; int64 waiting 2; int64 delayed 3; int64 running 4; int64 sleeping 5; int64 finished 6
   int64 cancelled 7; int64 dead 8; int64 overdue 9; int64 workers 10; int64 oldest_pending_ms 11
   int64 next_work_ms 12; bool is_paused 13; bool has_due_schedule 14; ConfigureQueue settings 15
-  repeated JobSchedule schedules 16; repeated KeyBacklog keys 17; int64 runs 18
+  repeated JobSchedule schedules 16; repeated KeyBacklog keys 17; int64 runs 18; bool has_topics 19
 message KeyBacklog
   string key 1; int64 waiting 2; int64 running 3
 enumeration RangeRequest.SortOrder NONE ASCEND DESCEND
@@ -453,6 +458,7 @@ service quorate.Backup
   Read ReadBackupRequest stream ReadBackupResponse
   Redis RedisBackupRequest stream RedisBackupResponse
   RestoreTopic RestoreTopicRequest RestoreTopicResponse
+  RestoreQueue RestoreQueueRequest RestoreQueueResponse
 service quorate.Log
   Read LogRequest LogResponse quorate/log
 service quorate.Members

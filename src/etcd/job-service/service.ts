@@ -3,17 +3,17 @@ import {
   type CopiedJobs, type DescribeQueuesRequest, type DescribeQueuesResponse, type GetJobRequest, type GetJobResponse,
   type InspectJobRequest, type InspectJobResponse, type JobChildrenRequest, type JobChildrenResponse, type JobError,
   type JobOperation, type JobResult, jobState, type ListJobsRequest, type ListJobsResponse, type PutSchedule, type QueueInfo,
-  type RetryRules, type WatchJobsResponse, type WorkRequest, type WorkResponse,
+  type RestoreCommand, type RestoreQueueResponse, type RetryRules, type WatchJobsResponse, type WorkRequest, type WorkResponse,
 } from '../codec/index.ts'
 import {
-  type JobEvents, jobLimits, type JobReads, queueOf, validateOperation, validateQueueName, validateTransaction, validateWork, within,
+  type JobEvents, jobLimits, type JobReads, queueOf, validateOperation, validateQueueName, validateRestore, validateTransaction, validateWork, within,
 } from '../jobs/index.ts'
 import type { TransactionOperation } from '../mvcc/index.ts'
 import type { Feed, JobCaller, JobKeys, JobNode, JobTopics, JobWriteOptions, Sink } from './contract.ts'
 import { JobClock } from './job-clock.ts'
 import { type Decision, ignoreFailure, JobLog, nodeItself, type Prepared } from './job-log.ts'
 import { calendarOf } from './occurrences.ts'
-import { type Checks, JobPermissions, topicOfQueue, type Use } from './permissions.ts'
+import { type Checks, JobPermissions, mayUse, topicOfQueue, type Use } from './permissions.ts'
 import { StatusFeed, WatchedJobs } from './status-feed.ts'
 import { WorkFeed } from './work-feed.ts'
 
@@ -42,6 +42,10 @@ export class JobService {
     this.#permissions = new JobPermissions(node)
     this.#clock = new JobClock(node, this.#log)
     node.core.followJobs((events) => this.#changed(events))
+  }
+
+  get quotaBytes(): number {
+    return this.#node.quotaBytes
   }
 
   stop(): void {
@@ -149,6 +153,16 @@ export class JobService {
       ...(isOverQuota && { bytesMax: Number.MAX_SAFE_INTEGER }),
     }))
     return orThrow(results[0])?.changed === true
+  }
+
+  /** One step of the restore of a queue, for root. Without a source it only reads. Errors: its refusal, those of a proposal. */
+  async restore(caller: JobCaller, step: RestoreCommand): Promise<RestoreQueueResponse> {
+    validateRestore(step)
+    for (const entry of step.entries) if (entry.kind === 'schedule') calendarOf(entry.schedule)
+    await this.#migrated(caller, [step.queue])
+    if (step.source === '') await this.#log.catchUp(caller)
+    else orThrow((await this.#log.propose(caller, () => ({ task: { kind: 'restore', restore: step } }))).results[0])
+    return await this.#log.read((jobs) => ({ ...jobs.restoreProgress(step.queue), quotaBytes: this.#node.quotaBytes }))
   }
 
   // ---- streams --------------------------------------------------------------------------------------------
@@ -275,7 +289,7 @@ export class JobService {
       for (let left = queuesPerSlice; left > 0; left--) {
         const { value: queue } = all.next()
         if (queue === undefined) return false
-        if (mayCount(checks, queue.name)) queues.push(jobs.describe(queue, request, time.wallMs()))
+        if (mayUse(checks, 'count', queue.name)) queues.push(jobs.describe(queue, request, time.wallMs()))
       }
       return true
     }
@@ -297,16 +311,6 @@ export class JobService {
       this.#permissions.of(caller)?.use(use, queue)
       return read(jobs, this.#node.time.wallMs())
     })
-  }
-}
-
-function mayCount(checks: Checks | undefined, queue: string): boolean {
-  try {
-    checks?.use('count', queue)
-    return true
-  } catch (error) {
-    if (!isQuorateError(error, 'permission-denied')) throw error
-    return false
   }
 }
 

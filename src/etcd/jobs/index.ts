@@ -19,15 +19,18 @@
  * 6. The quota refuses only what adds jobs. Runs can always end, and jobs can always be removed.
  *
  * Files in reading order: `limits`; `rows`, `tuple-set`, `places`, `entities` and `state` (storage and index); `lines` with `rates`,
- * `life` with `notes`, `runs`, `steps`, `schedules`, `copies` (the rules); `validation`, `operations`, `background`, `machine`
+ * `life` with `notes`, `runs`, `steps`, `schedules`, `copies`, `restores` (the rules); `validation`, `operations`, `background`, `machine`
  * (a command); `reads`. Reasons: docs/internals/design/jobs.md. Format: docs/internals/formats/jobs.md.
  */
+export { chores } from './life.ts'
 export { jobLimits } from './limits.ts'
 export { JobMachine } from './machine.ts'
 export { shortened } from './notes.ts'
-export { growthOf, growthOfJob, runOf } from './operations.ts'
+export { growthOf, growthOfJob, queueOf, runOf } from './operations.ts'
 export type { JobReads } from './reads.ts'
-export type { JobTable } from './rows.ts'
+export { validateRestore } from './restore-validation.ts'
+export { encodeRestoredEntry, growthOfEntry } from './restores.ts'
+export { type JobTable, parts as rowParts, rowKinds } from './rows.ts'
 export { blankJob } from './schedules.ts'
-export type { JobEvents } from './state.ts'
-export { queueOf, validateOperation, validateQueueName, validateTransaction, validateWork, within } from './validation.ts'
+export { isOver, type JobEvents } from './state.ts'
+export { validateOperation, validateQueueName, validateTransaction, validateWork, within } from './validation.ts'

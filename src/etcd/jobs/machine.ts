@@ -3,10 +3,11 @@ import type { JobError, JobResult, JobsCommand, JobTask } from '../codec/index.t
 import { settle } from './background.ts'
 import { continuesPositions, copyJob, movePositions } from './copies.ts'
 import {
-  checkOperation, checkQueueCount, configure, growthOf, growthOfJob, isExpected, performOperation, unchanged,
+  checkOperation, checkQueueCount, checkWhole, configure, growthOf, growthOfJob, isExpected, performOperation, unchanged,
 } from './operations.ts'
 import { JobReads } from './reads.ts'
 import { refusal } from './refusal.ts'
+import { checkRestore, growthOfEntry, restoreQueue } from './restores.ts'
 import { type JobTable, rowKinds } from './rows.ts'
 import { attachWorker, removeWorker, saveWorker } from './runs.ts'
 import { addOccurrences, putSchedule } from './schedules.ts'
@@ -145,14 +146,19 @@ export class JobMachine {
       return this.#hasLease(task.attach.worker)
         ? checkQueueCount(state, task.attach.queue)
         : refusal('lease-not-found', 'the lease of this worker does not exist')
+    if (task?.kind === 'restore') {
+      const bytes = task.restore.entries.reduce((sum, entry) => sum + growthOfEntry(entry), 0)
+      return checkRestore(state, task.restore) ?? checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
+    }
     if (task?.kind !== 'copy') return undefined
     const bytes = task.copy.jobs.reduce((sum, { job }) => sum + growthOfJob(job), 0)
-    return checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
+    return checkWhole(state.queueNamed(task.copy.queue)) ?? checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
   }
 
   *#performTask(task: JobTask): Steps<JobResult> {
     const state = this.#state
     if (task.kind === 'attach') return { ...unchanged, changed: true, count: attachWorker(state, task.attach) }
+    if (task.kind === 'restore') yield* restoreQueue(state, task.restore)
     if (task.kind === 'occur') addOccurrences(state, task.occur)
     if (task.kind === 'detach') {
       const { queue, worker: lease, lock: stream } = task.detach

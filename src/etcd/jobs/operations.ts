@@ -45,6 +45,13 @@ export function runOf(operation: JobOperation): RunId | undefined {
   }
 }
 
+/** Returns the queue whose permissions an operation needs. */
+export function queueOf(operation: JobOperation): string {
+  if (operation.kind === 'none') return ''
+  const body = (operation as unknown as Record<string, { readonly queue?: string; readonly run?: RunId }>)[operation.kind]
+  return body?.run?.queue ?? body?.queue ?? ''
+}
+
 /** Returns the bytes that count against the quota. The outcomes of runs have none, so a full queue can always be worked off. */
 export function growthOf(operation: JobOperation): number {
   switch (operation.kind) {
@@ -78,9 +85,17 @@ export function isExpected(state: JobState, operation: JobOperation): boolean {
   return job === undefined ? operation.expect.mayBeMissing : operation.expect.states.includes(shownState(job))
 }
 
+/** Refuses one queue too many, and a queue that is being restored. */
 export function checkQueueCount(state: JobState, name: string): JobError | undefined {
-  return state.queueNamed(name) === undefined && state.index.count(lists.queues) >= jobLimits.queues
+  const queue = state.queueNamed(name)
+  return queue === undefined && state.index.count(lists.queues) >= jobLimits.queues
     ? refusal('request-too-large', `a cluster can have ${jobLimits.queues} queues`)
+    : checkWhole(queue)
+}
+
+export function checkWhole(queue: Queue | undefined): JobError | undefined {
+  return queue?.restore?.isRunning === true
+    ? refusal('overloaded', `the queue ${queue.name} is being restored from a backup`)
     : undefined
 }
 
@@ -97,6 +112,8 @@ export function checkOperation(state: JobState, operation: JobOperation, isInTra
     case 'send': {
       const { name, value, id } = operation.send
       const job = jobNamed(state, operation.send)
+      const refused = checkWhole(state.queueNamed(operation.send.queue))
+      if (refused !== undefined) return refused
       if (job === undefined) return refusal('job-not-found', `no job has the id ${id}`)
       return checkSteps(state, job, [{ name, kind: stepKind.event }], value)
     }
@@ -114,7 +131,7 @@ export function checkOperation(state: JobState, operation: JobOperation, isInTra
       return count === 0 ? undefined : refusal('invalid-argument', `the queue ${queue?.name} has ${count} workers; stop them first`)
     }
     default:
-      return undefined
+      return checkWhole(state.queueNamed(queueOf(operation)))
   }
 }
 

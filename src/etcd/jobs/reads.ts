@@ -2,7 +2,7 @@ import { emptyBytes, present, QuorateError } from '../../base/util/index.ts'
 import {
   decodeDataRow, type DescribeQueuesRequest, type InspectJobRequest, type InspectJobResponse, type JobChild,
   type JobChildrenRequest, type JobName, type JobRun, type JobSchedule, type JobStatus, jobState, type KeyBacklog,
-  type ListedJob, type ListJobsRequest, type ListJobsResponse, type QueueInfo, type QueueRow, type ScheduleRow,
+  type ListedJob, type ListJobsRequest, type ListJobsResponse, type QueueInfo, type QueueRow, type RestoreQueueResponse, type ScheduleRow,
   type TopicPosition, type WorkerRow,
 } from '../codec/index.ts'
 import { positionsOf } from './copies.ts'
@@ -65,9 +65,20 @@ export class JobReads {
     return this.#state.queueNamed(name)
   }
 
+  get queueCount(): number {
+    return this.#state.index.count(lists.queues)
+  }
+
   /** Yields all queues in no order. Commands may be applied between two of them. */
   *queues(): Generator<QueueRow, void, void> {
     for (const { member } of this.#state.index.from(lists.queues)) yield this.#state.queues.get(member)
+  }
+
+  restoreProgress(name: string): Omit<RestoreQueueResponse, 'quotaBytes'> {
+    const { number = 0, restore } = this.#state.queueNamed(name) ?? {}
+    const { source = '', position = 0, isRunning: isRestoring = false } = restore ?? {}
+    const workers = number === 0 ? 0 : this.#state.index.count(listOf(number, ofQueue.workers))
+    return { number, source, position, isRestoring, workers, usedBytes: this.usedBytes }
   }
 
   positions(name: string): readonly TopicPosition[] {
@@ -93,6 +104,7 @@ export class JobReads {
       overdue: dueCount(jobState.delayed),
       workers: count(ofQueue.workers),
       runs: queue.runCount,
+      hasTopics: queue.topicId !== '' || queue.isMigrated,
       oldestPendingMs: this.#oldestPendingMs(queue),
       nextWorkMs: Math.min(queue.dueMs || neverMs, queue.scheduleDueMs || neverMs) % neverMs,
       isPaused,
@@ -100,6 +112,16 @@ export class JobReads {
       settings: withSettings ? { queue: name, isPaused, concurrency, rate, keys } : undefined,
       schedules: withSettings ? Array.from(index.from(list(ofQueue.schedules)), scheduleOf) : [],
       keys: this.#backlogs(queue, keysMax),
+    }
+  }
+
+  /** Returns the counts that only the metrics have. */
+  details(queue: QueueRow, nowMs: number): { waitingByPriority: Map<number, number>; dueSchedules: number } {
+    const { index } = this.#state
+    const before = (at: number): number => index.count(listOf(queue.number, jobState.waiting), at * counterEnd)
+    return {
+      waitingByPriority: new Map(priorities.map((priority, at) => [priority, before(at + 1) - before(at)])),
+      dueSchedules: index.count(listOf(queue.number, ofQueue.schedules), Math.floor(nowMs) + 1),
     }
   }
 

@@ -124,6 +124,17 @@ export class JobState {
     return ++this.#counter
   }
 
+  hasNumbers(count: number): boolean {
+    return this.#counter + count < counterEnd
+  }
+
+  /** Takes `count` values of the counter, and returns the one before them. */
+  reserve(count: number): number {
+    assert(this.hasNumbers(count), 'the counter of jobs has room')
+    this.#counter += count
+    return this.#counter - count
+  }
+
   /** Returns a queue that the command is about to change. */
   touch(number: number): Queue {
     const queue = this.queues.get(number)

@@ -60,7 +60,7 @@ export function checkSteps(
 }
 
 /** The caller saves the job. */
-function putStep(state: JobState, job: Job, step: Pick<JobStep, 'name' | 'kind'> & Partial<JobStep>, firstSlot = 0): JobStep {
+export function putStep(state: JobState, job: Job, step: Pick<JobStep, 'name' | 'kind'> & Partial<JobStep>, firstSlot = 0): JobStep {
   const key = stepKey(job.number, step.name)
   const old = state.rows.table.get(key)
   const whole = { isDone: false, timeMs: 0, value: undefined, total: 0, added: 0, ended: 0, ...step }

@@ -1,21 +1,14 @@
 // The checks of a request that need no state. What fails them never reaches the log.
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
 import {
-  type JobOperation, type JobRate, type JobSchedule, jobState, type NewJob, type RunId, stepKind, type WorkRequest,
+  type JobOperation, type JobRate, type JobSchedule, jobState, type NewJob, stepKind, type WorkRequest,
 } from '../codec/index.ts'
 import { jobLimits } from './limits.ts'
-import { runOf } from './operations.ts'
+import { queueOf, runOf } from './operations.ts'
 
 const countMax = 1e9
 const drainedStates: readonly number[] = Object.values(jobState).filter((state) => state !== jobState.running)
 const kindsInTransactions: readonly JobOperation['kind'][] = ['add', 'cancel', 'postpone', 'send', 'expect', 'finish', 'step']
-
-/** Returns the queue whose permissions an operation needs. */
-export function queueOf(operation: JobOperation): string {
-  if (operation.kind === 'none') return ''
-  const body = (operation as unknown as Record<string, { readonly queue?: string; readonly run?: RunId }>)[operation.kind]
-  return body?.run?.queue ?? body?.queue ?? ''
-}
 
 /** Errors: `invalid-argument`, `request-too-large`. */
 export function validateOperation(operation: JobOperation, isInTransaction: boolean): void {

@@ -35,6 +35,7 @@ import {
 } from './contract.ts'
 import { HistoryMeter } from './history-meter.ts'
 import { jobTableOf } from './job-table.ts'
+import { JobTracker, type JobTrackers } from './job-tracker.ts'
 import { KeySpace } from './key-space.ts'
 import {
   createLeaderTasks,
@@ -131,6 +132,8 @@ export interface ConsistentCore extends ConsistentCoreReads {
     done(): void
   }
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void }
+  /** The rows of jobs have no history, so a continuous backup collects their changes with this. */
+  trackJobs(bytesMax: number): JobTracker
   /** A lease that changes gets a new record. Error: that of a read while a snapshot is installed. */
   leaseRecords(): readonly LeaseRecord[]
   /** A test has advanced the wall clock, which the leader otherwise reads only once. */
@@ -183,6 +186,7 @@ class Core implements ConsistentCore {
   readonly #deadlines: LeaseDeadlines
   readonly #sessions: Sessions
   readonly #jobs: JobMachine
+  readonly #jobTrackers: JobTrackers = new Set()
   #onJobs: (events: JobEvents | undefined) => void = () => undefined
   readonly #applier: Applier
   readonly #hub: WatchHub
@@ -223,7 +227,7 @@ class Core implements ConsistentCore {
     this.#sessions = new Sessions(this.#tables, options.sessionLimits ?? defaultSessionLimits)
     this.catalog = new Catalog(this.#tables)
     this.#jobs = new JobMachine({
-      table: jobTableOf(this.#keys),
+      table: jobTableOf(this.#keys, this.#jobTrackers),
       hashSeed: options.hashSeed ?? 0,
       hasLease: (id) => this.#leases.has(BigInt.asUintN(64, id)),
     })
@@ -525,6 +529,7 @@ class Core implements ConsistentCore {
     this.#leases.clear()
     this.#sessions.clear()
     this.#jobs.clear()
+    for (const tracker of this.#jobTrackers) tracker.lose()
     this.#compaction.clear()
     this.history.restart(0)
     this.#deadlines.stop()
@@ -671,6 +676,11 @@ class Core implements ConsistentCore {
   get jobs(): JobReads {
     this.#assertWhole()
     return this.#jobs.reads
+  }
+
+  trackJobs(bytesMax: number): JobTracker {
+    const state = { trackers: this.#jobTrackers, tables: this.#tables, assertWhole: () => this.#assertWhole() }
+    return new JobTracker(state, bytesMax)
   }
 
   followJobs(listener: (events: JobEvents | undefined) => void): void {

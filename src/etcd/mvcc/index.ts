@@ -47,7 +47,7 @@
  *   (older ones), `key-layers` (long keys), and `deferred-deletes` (large deletions).
  * - Reads: `view`, `range`, `sort`, `scan`, `key-counts`, `range-cache` with `cached-range`.
  * - Store: `tables`, `rows`, `meta-row`, `content` (hashes), `scrub`, `compaction`, `history-meter`, `snapshot` with
- *   `restore` and `revision-gaps`, and for backups `state-items` and `skipped-revisions`.
+ *   `restore` and `revision-gaps`, and for backups `state-items`, `job-tracker` and `skipped-revisions`.
  * - Leases and sessions: `lease-table`, `lease-deadlines`, `sessions` with `response-codec`.
  * - Catalog: `catalog`.
  * - Watches: `watch-hub`, `watch-registry`, `watch-stream`, `watcher`, `revision-events`.
@@ -100,6 +100,7 @@ export type {
 } from './contract.ts'
 export { type ConsistentCore, createConsistentCore } from './core.ts'
 export { type CommandDescription, describeCommand } from './describe-command.ts'
+export type { JobTableRow, JobTracker } from './job-tracker.ts'
 export type { LeaseRecord } from './lease-table.ts'
 export { checkOperation, type OperationLimits } from './operations.ts'
 export { everyKey, plainRange } from './range.ts'

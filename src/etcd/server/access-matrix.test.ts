@@ -144,6 +144,7 @@ const otherMethods: Readonly<
   '/quorate.Backup/Read': [[root, '']],
   '/quorate.Backup/Redis': [[root, '']],
   '/quorate.Backup/RestoreTopic': [[root, '']],
+  '/quorate.Backup/RestoreQueue': [[root, '']],
   '/quorate.Log/Read': [[root, '']],
   '/quorate.Members/View': [[users, '']],
   '/quorate.Members/Expect': [[root, '']],

@@ -2,12 +2,15 @@ import { concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
+  decodeRestoreCommand,
   decodeReadBackupRequest,
   decodeRedisBackupRequest,
+  decodeRestoreQueueRequest,
   decodeRestoreTopicRequest,
   encodeOpenBackupResponse,
   encodeReadBackupResponse,
   encodeRedisBackupResponse,
+  encodeRestoreQueueResponse,
   encodeRestoreTopicResponse,
 } from '../codec/index.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
@@ -33,6 +36,10 @@ export function backupService(node: EtcdNode, monitor: LeaderMonitor): [string, 
     [
       '/quorate.Backup/RestoreTopic',
       unary(node, writeRules, (request, call) => restoreTopic(node, request, call)),
+    ],
+    [
+      '/quorate.Backup/RestoreQueue',
+      unary(node, writeRules, (request, call) => restoreQueue(node, request, call)),
     ],
   ]
 }
@@ -134,4 +141,12 @@ async function restoreTopic(node: EtcdNode, request: Uint8Array, call: GrpcCall)
   if (node.restoreTopic === undefined) throw new QuorateError('unimplemented', 'this member has no topics')
   const json = await node.restoreTopic(step, batches, waitOptions(node, call).timeoutMs)
   return encodeRestoreTopicResponse({ json })
+}
+
+async function restoreQueue(node: EtcdNode, request: Uint8Array, call: GrpcCall): Promise<Uint8Array> {
+  const step = decodeRestoreCommand(decodeRestoreQueueRequest(request).step)
+  if (node.jobs === undefined) throw new QuorateError('unimplemented', 'this member has no job queues')
+  return encodeRestoreQueueResponse(
+    await node.jobs.restore({ timeoutMs: waitOptions(node, call).timeoutMs }, step),
+  )
 }

@@ -54,6 +54,7 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'quorate.Placement/Cancel',
     'quorate.Placement/Configure',
     'quorate.Backup/RestoreTopic',
+    'quorate.Backup/RestoreQueue',
   ],
   localRoot: [
     'etcdserverpb.Maintenance/Defragment',

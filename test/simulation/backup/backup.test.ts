@@ -10,6 +10,7 @@ import { BackedUpCluster, periodMs } from './backed-up-cluster.ts'
 import {
   Clients,
   type Counter,
+  jobCounter,
   keyCounter,
   moveCounter,
   redisCounter,
@@ -79,6 +80,7 @@ class Run {
     this.#clients = clients
     const counters = [
       keyCounter(clients),
+      jobCounter(clients),
       transactionCounter(clients, 'worker'),
       moveCounter(clients),
       redisCounter(clients, 'zero', 6379, 0),
@@ -240,6 +242,6 @@ test('the survivor of a lost majority continues the timeline with all its data',
   const restarts: unknown[] = []
   cluster.logged = (_, event, fields) => event === 'backup-series-restarted' && restarts.push(fields?.kinds)
   await run.untilSaved()
-  assert.deepEqual(restarts, ['keys,records,facts,effects,updates'])
+  assert.deepEqual(restarts, ['jobs,keys,records,facts,effects,updates'])
   await run.checkRestore(undefined)
 })

@@ -10,6 +10,8 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../../src/base/util/index.ts'
+import { jobState, type JobOperation } from '../../../src/etcd/codec/index.ts'
+import { blankJob } from '../../../src/etcd/jobs/index.ts'
 import {
   encodeCommand,
   everyKey,
@@ -197,6 +199,31 @@ export function keyCounter(clients: Clients): Counter {
   }
 }
 
+/** A step raises the version of a key, and in the same transaction replaces the job of the step before with its own. */
+export function jobCounter(clients: Clients): Counter {
+  const queue = 'counted'
+  return {
+    name: 'jobs',
+    step(number) {
+      const job = { ...blankJob, id: `${number}`, data: utf8Encode(`${number}`) }
+      const operations: JobOperation[] = [
+        { kind: 'cancel', cancel: { queue, id: `${number - 1}` } },
+        { kind: 'add', add: { queue, job, replace: false } },
+      ]
+      const transaction = raising('jobs', number)
+      return clients.anywhere(({ jobs }) => jobs.write({ timeoutMs }, operations, { transaction }), true)
+    },
+    async countIn(restored) {
+      const count = await restored.versionOf('jobs')
+      const request = { queue, state: jobState.waiting, limit: 0, after: '', dataBytesMax: undefined }
+      const { jobs } = await restored.anywhere((wired) => wired.jobs.list({ timeoutMs }, request))
+      const found = jobs.map(({ data }) => Number(utf8Decode(data)))
+      assert.deepEqual(found, numbers(count).slice(-1), 'a change and its job are both there, or neither')
+      return count
+    },
+  }
+}
+
 /** A step changes a key, and then commits a transaction with records and an offset. Some follow an aborted one. */
 export function transactionCounter(clients: Clients, name: string): Counter {
   const worker = new CountingWorker(clients.kafka(), name)
@@ -253,7 +280,7 @@ export function offsetCounter(clients: Clients, name: string): Counter {
   }
 }
 
-/** A step moves a record to the other partition, as a worker moves a job: it writes a copy, and deletes the original. */
+/** A step moves a record to the other partition, as a stream program does: it writes a copy, and deletes the original. */
 export function moveCounter(clients: Clients): Counter {
   let end = 0
   return {

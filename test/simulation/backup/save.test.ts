@@ -9,6 +9,7 @@ import { restoredFrom, ServingCluster } from './backed-up-cluster.ts'
 import {
   Clients,
   type Counter,
+  jobCounter,
   keyCounter,
   moveCounter,
   offsetCounter,
@@ -53,6 +54,7 @@ class Load {
     const clients = new Clients(cluster, new SeededRandom(1))
     const counters = [
       keyCounter(clients),
+      jobCounter(clients),
       offsetCounter(clients, 'plain'),
       transactionCounter(clients, 'worker'),
       moveCounter(clients),

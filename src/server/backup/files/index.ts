@@ -12,7 +12,9 @@ export { withCut } from './cut.ts'
 export { describeKeys, passwordWarning } from './keys-part.ts'
 export {
   contentLines,
+  formatFor,
   hasManifest,
+  jobsText,
   type Manifest,
   olderLines,
   partPaths,

@@ -1,7 +1,13 @@
-/** The part of a backup with keys, leases and users. It is a snapshot of etcd. */
+/** The part of a backup with keys, leases, users and jobs. It is a snapshot of etcd. */
 
 import { shownText } from '../../../base/terminal/index.ts'
-import { type Backup, backupStatus, backupUsers } from '../../../etcd/backup/index.ts'
+import {
+  type Backup,
+  backupStatus,
+  backupUsers,
+  countJobs,
+  type JobCounts,
+} from '../../../etcd/backup/index.ts'
 import type { BackupFile } from './snapshot-file.ts'
 
 export interface KeysPart {
@@ -11,6 +17,8 @@ export interface KeysPart {
   readonly revision: number
   readonly keyCount: number
   readonly userCount: number
+  /** Missing if there is no queue. */
+  readonly jobs?: JobCounts
 }
 
 const shownUsersMax = 5
@@ -18,7 +26,8 @@ const shownUsersMax = 5
 /** Reads the whole file. Error: `data-damaged`. */
 export function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
   const { revision, totalKey, totalSize } = backupStatus(backup)
-  return { sha256, bytes: totalSize, revision, keyCount: totalKey, userCount: backupUsers(backup).length }
+  const [userCount, jobs] = [backupUsers(backup).length, countJobs(backup.jobRows())]
+  return { sha256, bytes: totalSize, revision, keyCount: totalKey, userCount, ...(jobs && { jobs }) }
 }
 
 /** Names the users who could not log in to an etcd that is restored from this file. Undefined if there are none. */

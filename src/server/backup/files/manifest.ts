@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import type { Disk } from '../../../base/io/index.ts'
 import { type JsonShape, QuorateError, shapeProblem } from '../../../base/util/index.ts'
+import type { JobCounts } from '../../../etcd/backup/index.ts'
 import { writeDurably } from '../../../kafka/backup/index.ts'
 import type { OlderPart } from '../increments/index.ts'
 import { decodeChecked, describeOlder, encodeChecked } from '../store/index.ts'
@@ -10,7 +11,7 @@ import type { RedisParts, RedisPaths } from './redis-part.ts'
 import type { TopicsPart } from './topics-part.ts'
 
 export interface Manifest {
-  readonly format: typeof format
+  readonly format: (typeof formats)[number]
   /**
    * Counts the saves into the directory. Each has its own files, so the last backup stays intact until the manifest is replaced.
    */
@@ -32,7 +33,7 @@ export interface PartPaths extends RedisPaths {
   readonly topics: { readonly directory: string; readonly list: string }
 }
 
-export const format = 1
+const formats = [1, 2] as const
 const manifestName = 'manifest'
 const topicsName = 'topics'
 const manifestBytesMax = 1024 * 1024
@@ -43,7 +44,12 @@ const manifestShape: JsonShape = {
   cluster: 'string',
   savedAt: 'string',
   parts: {
-    keys: { ...fileShape, revision: 'number', userCount: 'number' },
+    keys: {
+      ...fileShape,
+      revision: 'number',
+      userCount: 'number',
+      'jobs?': { queueCount: 'number', jobCount: 'number' },
+    },
     topics: {
       checksum: 'string',
       topics: 'number',
@@ -59,6 +65,11 @@ const manifestShape: JsonShape = {
 /** The files of one save. */
 const partForm = /^(?:keys|redis|consistent|list)\.(\d+)(?:\.db|\.db\.part|\.new)?$/
 const otherForm = /^(?:manifest(?:\.new)?|topics|lock(?:\..+)?|lost\+found)$/
+
+/** A release without job queues refuses format 2. It would restore the keys and leave the jobs out. */
+export function formatFor({ jobs }: KeysPart): Manifest['format'] {
+  return jobs === undefined ? 1 : 2
+}
 
 export function partPaths(directory: string, number: number): PartPaths {
   return {
@@ -99,7 +110,7 @@ export function decodeManifest(text: string, directory: string): Manifest {
   const manifest = decodeChecked<Manifest>(text, { format: 'number' }, path)
   // A restore without an unknown part would lose data silently.
   if (
-    manifest.format !== format ||
+    !formats.includes(manifest.format) ||
     Object.keys(Object(manifest.parts)).some((name) => !knownParts.includes(name))
   )
     throw new QuorateError('format-unsupported', `${directory} was saved by a later version of Quorate`)
@@ -151,6 +162,7 @@ export function contentLines(
   return [
     `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
       `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
+    ...(keys.jobs === undefined ? [] : [`  jobs    ${jobsText(keys.jobs)}`]),
     `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
       `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes` +
       (topics.schemas === undefined ? '' : `, ${counted(topics.schemas, 'schema')}`),
@@ -163,6 +175,10 @@ export function contentLines(
         ]),
     ...olderLines(older),
   ]
+}
+
+export function jobsText({ jobCount, queueCount }: JobCounts): string {
+  return `${counted(jobCount, 'job')} in ${counted(queueCount, 'queue')}`
 }
 
 export function olderLines(older: readonly OlderPart[]): readonly string[] {

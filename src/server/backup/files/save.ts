@@ -17,7 +17,7 @@ import type { ClusterSource } from './cluster-source.ts'
 import { withCut } from './cut.ts'
 import { describeKeys, type KeysPart } from './keys-part.ts'
 import {
-  format,
+  formatFor,
   hasManifest,
   type Manifest,
   partPaths,
@@ -110,7 +110,7 @@ async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manif
     throw error
   })
   const savedAt = new Date(saved.beganMs).toISOString()
-  const manifest: Manifest = { format, number, cluster: saved.cluster, savedAt, parts }
+  const manifest: Manifest = { format: formatFor(parts.keys), number, cluster: saved.cluster, savedAt, parts }
   await disk.syncDirectory(directory)
   await writeManifest(disk, directory, manifest)
   await removeOtherSaves(disk, directory, number)

@@ -15,8 +15,9 @@ import {
  * - `note`: like `put`, but no reason to save an increment. Such rows also change in an idle cluster.
  * - `reset`: deletes all rows.
  * - `offline`: begins each increment that leaves out groups, with their numbers.
+ * - `jobs`: like `append`. A release without job queues refuses this kind, and so cannot lose them silently.
  */
-const kinds = ['append', 'restart', 'put', 'delete', 'note', 'reset', 'offline'] as const
+const kinds = ['append', 'restart', 'put', 'delete', 'note', 'reset', 'offline', 'jobs'] as const
 
 export interface Frame {
   readonly kind: (typeof kinds)[number]

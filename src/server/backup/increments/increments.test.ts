@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { openTestCore } from '../../../../test/support/etcd-core.ts'
+import { memorySpool } from '../../../../test/support/memory-spool.ts'
 import { ByteWriter, isQuorateError, utf8Decode, utf8Encode } from '../../../base/util/index.ts'
 import { type ConsistentCore, encodeCommand, type WriteCommand } from '../../../etcd/mvcc/index.ts'
 import type { BackupRow, PartitionRow } from '../../../kafka/backup/index.ts'
@@ -15,12 +16,7 @@ import { type RowKind, RowSet } from './row-set.ts'
 import { recordSeries, topicChanges, topicRows } from './topic-changes.ts'
 
 function newReplay(): Replay {
-  const series = new Map<string, Uint8Array[]>()
-  return new Replay({
-    append: (name, chunk) => void series.set(name, [...(series.get(name) ?? []), chunk]),
-    clear: (name) => void series.delete(name),
-    read: (name) => series.get(name) ?? [],
-  })
+  return new Replay(memorySpool())
 }
 
 async function save(

@@ -5,7 +5,8 @@
  * - base: a whole backup.
  * - increment: the changes of the cluster since the last increment. It reads the parts in the order of a base, so a restore to
  *   its end has the guarantees of a base.
- * - series: data that only grows: the changes of keys, the records of a partition, the effects of a Redis group, CRDT updates.
+ * - series: data that only grows: the changes of keys and of jobs, the records of a partition, the effects of a Redis group,
+ *   CRDT updates.
  * - row: a small piece of state that is replaced, such as a lease, a user or a committed offset.
  * - cursor: where each series ends. It names no replica, so any voter can continue from it.
  * - older part: the data of an offline group. Increments leave it out, and keep its place in the cursor.
@@ -23,6 +24,8 @@
  */
 
 export { replayedEffects } from './effect-replay.ts'
+export { jobSeries } from './job-changes.ts'
+export { replayedJobs, sortedJobRows } from './job-replay.ts'
 export { cutWholeKeys, type WholeKeyCut } from './key-changes.ts'
 export { replayedKeys } from './key-replay.ts'
 export { silentGroups } from './offline-watch.ts'

@@ -1,6 +1,7 @@
 // A replay for one part of a backup. It must read all increments, but keeps only the series that the part can need.
 import { topicIdOf } from '../../../kafka/broker/index.ts'
 import { decodeJson } from './frames.ts'
+import { jobSeries } from './job-changes.ts'
 import { type KeysHead, keySeries, keysHeadRow } from './key-changes.ts'
 import { updateSeries } from './redis-changes.ts'
 import { pendingSeries, type Replay, type Spool } from './replay.ts'
@@ -9,7 +10,7 @@ import { factSeries, recordSeries, topicRows } from './topic-changes.ts'
 export type ReplayedPart =
   /** The id of the wanted topic is known only at the end. `otherIds` are those of topics with other names. */
   | { readonly kind: 'topic'; readonly otherIds: ReadonlySet<string> }
-  | { readonly kind: 'keys' }
+  | { readonly kind: 'keys' | 'jobs' }
   /** `hasUpdates`: with the always-writable database. */
   | { readonly kind: 'redis'; readonly hasUpdates: boolean }
 
@@ -23,6 +24,7 @@ export function spoolFor(part: ReplayedPart, spool: Spool): Spool {
 
 function isNeeded(part: ReplayedPart, series: string): boolean {
   if (series === keySeries) return part.kind === 'keys'
+  if (series.startsWith(jobSeries)) return part.kind === 'jobs'
   const prefix = [recordSeries(''), factSeries('')].find((each) => series.startsWith(each))
   if (prefix !== undefined)
     return part.kind === 'topic' && !part.otherIds.has(topicIdOf(series.slice(prefix.length)))

@@ -87,6 +87,7 @@ export class Replay {
   #apply({ kind, name, bytes }: Frame): void {
     switch (kind) {
       case 'append':
+      case 'jobs':
         this.spool.append(name, bytes)
         return
       case 'restart':

@@ -8,6 +8,7 @@ import type { UpdateFollower } from '../../../redis-leaderless/backup/index.ts'
 import { termsAhead } from '../../../replication/groups/index.ts'
 import type { Databases } from '../../redis/index.ts'
 import { encodeJson, type Frame, type Frames, frameOf, writeFrame } from './frames.ts'
+import { JobChanges } from './job-changes.ts'
 import { cutKeys, type KeyCut } from './key-changes.ts'
 import { OfflineWatch } from './offline-watch.ts'
 import { dated, groupsOf, type OlderPart, olderRow, withoutUnsaved } from './older-parts.ts'
@@ -77,6 +78,7 @@ export class IncrementSource {
   readonly #follower: UpdateFollower
   readonly #watch: OfflineWatch
   readonly #hold: BackupHold
+  readonly #jobs: JobChanges
   #rows: RowSet | undefined
   /** The last increment had records. It may have all markers of a transaction that it takes for undecided. */
   #isUnsettled = false
@@ -86,6 +88,7 @@ export class IncrementSource {
     this.#watch = new OfflineWatch(options)
     this.#follower = options.databases.replica.follow()
     this.#hold = options.backups.newHold(holdId)
+    this.#jobs = new JobChanges(options.core)
   }
 
   /** It has all writes that were acknowledged before the call. Errors: those of `topicChanges` and `redisChanges`. */
@@ -123,6 +126,7 @@ export class IncrementSource {
   close(): void {
     this.#follower.close()
     this.#hold.leave()
+    this.#jobs.close()
   }
 
   async *#frames({ after, afterMs, hasAllRows }: IncrementRequest): Frames<Cursor> {
@@ -134,14 +138,15 @@ export class IncrementSource {
     const offline = await this.#watch.offline(groupsOf(before))
     if (offline.length > 0) yield frameOf('offline', '', encodeJson(offline))
     if (known === undefined) yield frameOf('reset', '')
+    // This can take long, so it comes before any moment is held.
+    if (after === undefined) this.#jobs.begin()
+    else yield* this.#jobs.catchUp(isForked(after, core.appliedTerm))
     const increment = { id: formatId(randomU64(entropy)), hold: this.#hold }
     const ofTopics = backups.groupNumbers.filter((number) => offline.includes(number))
     const beginning = await backups.beginIncrement(increment, openMsMax, ofTopics)
     const { appliedTerm: term } = core
     try {
-      // A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others.
-      const saved =
-        after !== undefined && term - after.term < termsAhead / 2 ? withoutUnsaved(after) : undefined
+      const saved = after === undefined || isForked(after, term) ? undefined : withoutUnsaved(after)
       const {
         revision,
         partitions,
@@ -174,6 +179,7 @@ export class IncrementSource {
       if (after === undefined) return cursor
       yield* rows.update(olderRow, older.length > 0 ? [JSON.stringify(older)] : [])
       this.#rows = rows
+      this.#jobs.saved()
       this.#isUnsettled = Object.entries(partitions).some(([name, end]) => end !== saved?.partitions[name])
       return cursor
     } finally {
@@ -189,11 +195,12 @@ export class IncrementSource {
   ): Frames<Pick<Cursor, 'revision' | 'partitions'> & { readonly older: readonly OlderPart[] }> {
     const { core, backups, time } = this.#options
     const ends = saved?.partitions ?? {}
-    const open: { keys?: KeyCut; topics?: OpenTopics } = {}
+    const open: { keys?: KeyCut; jobs?: Iterable<Frame | undefined>; topics?: OpenTopics } = {}
     const cut = async (): Promise<string> => {
       open.keys?.close()
       while (core.isApplying) await time.yieldBulkTurn()
       open.keys = cutKeys(core, saved?.revision)
+      open.jobs = this.#jobs.cut()
       return open.keys.place
     }
     try {
@@ -204,6 +211,7 @@ export class IncrementSource {
       }
       const keys = present(open.keys, 'the topics have cut the keys')
       yield* keys.changes(rows)
+      yield* open.jobs ?? []
       const partitions = yield* topicChanges({ beginning, topics: open.topics }, ends, rows)
       return { revision: keys.revision, partitions, older: open.topics.offline }
     } finally {
@@ -211,4 +219,9 @@ export class IncrementSource {
       open.topics?.close()
     }
   }
+}
+
+/** A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others. */
+function isForked(after: Cursor, term: number): boolean {
+  return term - after.term >= termsAhead / 2
 }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile, open } from 'node:fs/promises'
 import type { Disk } from '../../../base/io/index.ts'
-import { EtcdWriter, storageVersion } from '../../../etcd/backup/index.ts'
+import { type Backup, EtcdWriter, storageVersion } from '../../../etcd/backup/index.ts'
 import { encodeStateItems, type StateItem } from '../../../etcd/mvcc/index.ts'
 import {
   beyondUnsavedTransactions,
@@ -14,6 +14,7 @@ import {
 } from '../../../kafka/backup/index.ts'
 import {
   describeKeys,
+  formatFor,
   partPaths,
   readManifest,
   readRedis,
@@ -28,6 +29,7 @@ import {
   olderParts,
   partitionGroupsIn,
   Replay,
+  replayedJobs,
   replayedKeys,
   replayedRedis,
   replayedTopics,
@@ -59,7 +61,7 @@ export async function replayOnto(
   })
   const savedAt = timeText(await addIncrements(replay))
 
-  await withBackup(old.keys, 'required', (backup) => writeKeys(paths.keys, replayedKeys(replay, backup)))
+  await withBackup(old.keys, 'required', (backup) => writeKeys(paths.keys, replayedItems(replay, backup)))
   const keys = await withBackup(paths.keys, 'required', describeKeys)
 
   const { rows } = await openTopicBackup(disk, old.topics.directory, old.topics.list)
@@ -78,9 +80,14 @@ export async function replayOnto(
 
   const redis = await saveRedis(replayedRedis(replay), disk, paths)
   const parts = { keys, topics, ...redis, ...(older.length > 0 && { older }) }
-  await writeManifest(disk, directory, { ...base, number, savedAt, parts })
+  await writeManifest(disk, directory, { ...base, format: formatFor(keys), number, savedAt, parts })
   await removeOtherSaves(disk, directory, number)
   await disk.removeTree(spoolPath)
+}
+
+function* replayedItems(replay: Replay, base: Backup): Iterable<StateItem> {
+  yield* replayedKeys(replay, base)
+  for (const row of replayedJobs(replay, base)) yield { kind: 'job', ...row }
 }
 
 /** As `etcdctl snapshot save` would. */
