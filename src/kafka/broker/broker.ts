@@ -20,6 +20,7 @@ import { AppendListeners } from './append-listeners.ts'
 import { ReplicaHolds, TopicBackups } from './backups/index.ts'
 import { changesOfTopics, LoggedSettings, TopicChanges } from './changes/index.ts'
 import { CleanupSchedule, countSkippedTime } from './cleanup/index.ts'
+import { CommittedRecords } from './consumers/index.ts'
 import {
   type AcceptedRecords,
   type Append,
@@ -109,6 +110,7 @@ export class TopicBroker implements Broker {
   readonly traffic: Traffic = new Traffic()
   readonly backlogs: Coordination['backlogs']
   readonly endOffsets: Coordination['endOffsets']
+  readonly committed: CommittedRecords
   /** Transactions that change keys and append records. */
   readonly outbox: Outbox
   readonly backups: TopicBackups
@@ -215,6 +217,12 @@ export class TopicBroker implements Broker {
     this.backlogs = coordination.backlogs
     this.endOffsets = coordination.endOffsets
     const across = { ...shared, groups: coordination.access, table: this.#table }
+    this.committed = new CommittedRecords({
+      ...across,
+      local,
+      compression: options.compression ?? noCompression,
+      onAppended: (partitions, listener) => this.onAppended(partitions, listener),
+    })
     this.outbox = new Outbox({
       ...across,
       topic: (name) => this.topic(name),
@@ -271,6 +279,7 @@ export class TopicBroker implements Broker {
     this.#view.stop()
     this.#unfinished.stop()
     this.restores.stop()
+    this.committed.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
     await this.#cleanup.stop()
   }

@@ -34,4 +34,4 @@ export {
   SharePartition,
   type StoredBatch,
 } from './share-partition.ts'
-export { startOfShare } from './state-codec.ts'
+export { decodeSharePartition, startOfShare } from './state-codec.ts'

@@ -91,6 +91,8 @@ type CallName =
   | 'freeHeld'
   | 'learn'
   | 'shortage'
+  | 'records'
+  | 'awaitEnds'
 
 type Reply = { readonly value: unknown } | { readonly moved: string }
 
