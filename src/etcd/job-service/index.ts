@@ -14,5 +14,6 @@
  */
 export type { Feed, JobCaller, JobNode, JobRecord, JobTopics, JobWriteOptions, Sink } from './contract.ts'
 export { nodeItself } from './job-log.ts'
-export { topicOfQueue, workerKeysOf } from './permissions.ts'
+export { calendarOf } from './occurrences.ts'
+export { JobPermissions, mayUse, topicOfQueue, workerKeysOf } from './permissions.ts'
 export { JobService, orThrow } from './service.ts'

@@ -4,7 +4,7 @@ import { present } from '../../base/util/index.ts'
 import {
   type CopiedJob, type CopiedJobs, decodePositionsRow, encodePositionsRow, jobState, type TopicPosition,
 } from '../codec/index.ts'
-import { createJob, enqueue, removeJob, tidyJob } from './life.ts'
+import { createJob, removeJob, setDue, tidyJob } from './life.ts'
 import { changeJob } from './lines.ts'
 import { changeNotes, noteFailure } from './notes.ts'
 import { partKey, parts } from './rows.ts'
@@ -24,10 +24,11 @@ export function continuesPositions(state: JobState, { queue, positions }: Copied
   return positions.every((one) => one.expected === (stored.find((old) => isSamePartition(old, one))?.offset ?? 0))
 }
 
+/** The offset 0 needs no position, so it removes one. */
 export function movePositions(state: JobState, queue: Queue, moved: readonly TopicPosition[]): void {
   if (moved.length === 0) return
   const others = positionsOf(state, queue).filter((old) => !moved.some((one) => isSamePartition(old, one)))
-  const positions = [...others, ...moved.map((one) => ({ ...one, expected: 0 }))]
+  const positions = [...others, ...moved.filter(({ offset }) => offset > 0).map((one) => ({ ...one, expected: 0 }))]
   state.rows.set(partKey(queue.number, parts.positions), encodePositionsRow({ positions }))
 }
 
@@ -45,7 +46,11 @@ export function copyJob(state: JobState, queue: Queue, copied: CopiedJob): void 
   job.scheduledMs = copied.scheduledMs
   if (status.error !== '') noteFailure(state, job, status.error, copied.stack)
   if (status.progress !== '') changeNotes(state, job, { progress: status.progress })
-  if (!isOver(status)) return enqueue(state, job, status.dueMs || state.nowMs)
+  if (!isOver(status))
+    return changeJob(state, job, () => {
+      setDue(state, job, status.dueMs || state.nowMs)
+      job.timeMs = status.timeMs || state.nowMs
+    })
   changeJob(state, job, () => {
     job.state = status.state
     job.timeMs = status.timeMs || state.nowMs

@@ -6,12 +6,16 @@
  * | --------------------- | ----------------- | --------------------------------------------------- |
  * | 0.2.0 and older       | `store-checksums` | at the start, before the node loads its store       |
  * | 0.3.0 and older       | `pattern-roles`   | at a voter, before it serves and when users change  |
+ * | 0.3.0 and older       | `job-queues`      | at the leader, from cluster version 7 on            |
  *
  * Invariants
  * 1. A migration can be interrupted at any point, and then runs again.
  * 2. A migration recognises old data by its form, because it can also come from a backup or from an older node.
  *
+ * `job-queues` reads with `old-job-records` and `old-job-keys`, and writes with `key-changes` and server/job-bridge.
+ *
  * Old data that is only read needs no migration. Its decoder is beside the current one: see docs/internals/formats.
  */
+export { JobQueueMigration } from './job-queues.ts'
 export { PatternRoleMigration } from './pattern-roles.ts'
 export { addStoreChecksums } from './store-checksums.ts'

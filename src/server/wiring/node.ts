@@ -204,7 +204,13 @@ export class WiredNode implements GroupZero {
     )
     this.quota = quotaOf(groupZero, config.quotaBytes, platform.time)
     const users = this.access.control
-    this.jobs = parts.add(openJobs(config, platform, { ...groupZero, broker: this.broker, quota: this.quota, users }))
+    const { cluster, broker, quota, isDataMember } = this
+    this.jobs = openJobs(
+      config,
+      platform,
+      { ...groupZero, cluster, broker, quota, users, isDataMember },
+      parts,
+    )
     const processes = new ProcessHealth({
       ...this.cluster,
       self: group.nodeId,

@@ -1,0 +1,51 @@
+import type { Logger, Time } from '../../base/io/index.ts'
+import type { CatalogReads } from '../../cluster/catalog/index.ts'
+import type { CopiedJob } from '../../etcd/codec/index.ts'
+import type { JobService } from '../../etcd/job-service/index.ts'
+import type { TransactionOperation } from '../../etcd/mvcc/index.ts'
+import type { CommittedPage, CommittedRecord, Topic, TopicBroker } from '../../kafka/broker/index.ts'
+import type { PageCopier } from './page-copier.ts'
+
+/** The voter that the bridge runs on. */
+export interface BridgeNode {
+  readonly time: Time
+  readonly logger: Logger
+  readonly catalog: Pick<CatalogReads, 'onChange'>
+  readonly broker: Pick<TopicBroker, 'topics' | 'topic' | 'topicById' | 'committed'>
+  readonly jobs: Pick<JobService, 'copy' | 'readLocally'>
+  readonly quotaBytes: number
+  /** Whether this node leads group 0, and the cluster version allows jobs. */
+  isInCharge(): boolean
+  /** Gets an error that is a bug. */
+  failed(error: unknown): void
+}
+
+/** A partition whose records belong to a queue. */
+export interface Source {
+  readonly queue: string
+  readonly topic: Topic
+  readonly partition: number
+}
+
+/** Turns the records of one page into jobs, in their order. */
+export interface Translation {
+  /** Returns undefined for a record that no longer counts. */
+  jobOf(record: CommittedRecord): CopiedJob | undefined
+  /** Resolves with the keys that must change together with the jobs so far, if there are any. */
+  transaction(): Promise<TransactionOperation | undefined>
+}
+
+/** The queues that an earlier release has kept in topics. */
+export interface OldQueues {
+  /** Returns the queue that a topic shows to be such a one. */
+  queueOf(topic: Topic): string | undefined
+  /** Returns no topics unless the queue is such a one. */
+  topicsOf(queue: string): readonly Topic[]
+  isMigrated(queue: string): boolean
+  /** Copies all that the queue has now. It can be called again after any error. */
+  migrate(queue: string, pages: PageCopier, signal: AbortSignal): Promise<void>
+  /** Copies what programs of that release have changed since, apart from records. */
+  follow(queue: string, signal: AbortSignal): Promise<void>
+  /** Returns undefined unless the queue is such a one. */
+  translationOf(source: Source, page: CommittedPage): Translation | undefined
+}
