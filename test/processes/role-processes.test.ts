@@ -8,7 +8,7 @@ import test, { type TestContext } from 'node:test'
 import { present } from '../../src/base/util/index.ts'
 import { connect } from '../../src/index.ts'
 import { auth } from '../released/key-samples.ts'
-import { presentLibrary } from '../released/library.ts'
+import { presentLibrary, releasedLibrary } from '../released/library.ts'
 import { runCommand, type Server } from '../released/sample.ts'
 import {
   consistentLoad,
@@ -327,15 +327,18 @@ test('a released cluster is upgraded, and switches on and off host by host under
   await cluster.start()
   const finishedJobs = new Set<string>()
   const service = new Service(presentLibrary, cluster.endpoints, finishedJobs)
-  t.after(() => service.client.close())
-  await service.start()
+  const oldService = new Service(await releasedLibrary(previousRelease), cluster.endpoints, finishedJobs)
+  let addingJobs = oldService
+  t.after(() => Promise.all([service.client.close(), oldService.client.close()]))
+  await service.startStream()
+  await oldService.startJobs()
   const writers = new Writers(t, cluster.nodes, 1, paceMs / 2)
   const loads = [
     consistentLoad(t, servers),
     shardedLoad(t, servers),
     schemaLoad(t, servers),
     eventLoad(t, servers, () => service),
-    jobLoad(t, servers, () => service, finishedJobs),
+    jobLoad(t, servers, () => addingJobs, finishedJobs),
   ]
   const progress = (when: string) =>
     Promise.all([writers.more(10), ...loads.map(({ load }) => load.more(6, when))])
@@ -349,6 +352,10 @@ test('a released cluster is upgraded, and switches on and off host by host under
     node.build = undefined
     await switchTo(node, '')
   }
+  await service.startJobs()
+  await progress('while an old program adds jobs for a new worker')
+  addingJobs = service
+  await oldService.stop()
   for (const { node } of servers.slice(1)) {
     await progress(`before ${node.name} switches on`)
     await switchTo(node, 'kafka=1,redis=1')

@@ -83,6 +83,7 @@ for (const { release, growth } of upgrades) {
     const oldService = new Service(library, endpoints, finishedJobs)
     const newService = new Service(presentLibrary, endpoints, finishedJobs)
     let current = oldService
+    let addingJobs = oldService
     await oldService.start()
     const writers = new Writers(t, cluster.nodes, 1, paceMs / 2)
     const loads = [
@@ -91,7 +92,7 @@ for (const { release, growth } of upgrades) {
       shardedLoad(t, servers),
       schemaLoad(t, servers),
       eventLoad(t, servers, () => current),
-      jobLoad(t, servers, () => current, finishedJobs),
+      jobLoad(t, servers, () => addingJobs, finishedJobs),
     ]
     t.after(() => Promise.all([oldService.client.close(), newService.client.close()]))
     const progress = async (when: string): Promise<void> => {
@@ -109,13 +110,14 @@ for (const { release, growth } of upgrades) {
       await untilSaved(n1.node)
       // Reading takes long, so only the first and the last node do it.
       for (const [name, sample] of server === order[0] || server === order.at(-1) ? samples : []) {
-        const read = () => sample.read(server, presentLibrary)
+        const isMixed = server !== order.at(-1)
+        const read = () => sample.read(server, isMixed && name.startsWith('job') ? library : presentLibrary)
         const found = await eventually(`${name} at ${node.name}`, async () => [await read()])
         assert.deepEqual(found, [expected.get(name)], `${name} at ${node.name}`)
       }
       if (server === n1) {
-        // From here on, workers of both builds share the stream and the queue, and new programs add jobs for old ones.
-        await newService.start()
+        // From here on, workers of both builds share the stream.
+        await newService.startStream()
         current = newService
         // The majority that is left has one voter of each build.
         await n2.node.end('SIGKILL')
@@ -123,6 +125,9 @@ for (const { release, growth } of upgrades) {
         await n2.node.startReady()
       }
     }
+    await newService.startJobs()
+    await progress('while an old program adds jobs for a new worker')
+    addingJobs = newService
     await oldService.stop()
     await progress('after the upgrade')
 

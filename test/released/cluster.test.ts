@@ -1,4 +1,5 @@
-// A cluster of each release stops, and starts again with the present build. That of the previous release can go back.
+// A cluster of each release stops, and starts again with the present build. That of the previous release can go back
+// while one voter is not upgraded.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { clusterVersionMax } from '../../src/etcd/mvcc/index.ts'
@@ -25,15 +26,20 @@ for (const release of chosenReleases) {
   })
 }
 
-test(`a cluster of ${previousRelease.commit} that never had a flag gets a consistent database 0, and can go back`, async (t) => {
+test(`a cluster of ${previousRelease.commit} that never had a flag can go back from two upgraded nodes, and gets a consistent database 0`, async (t) => {
   if (isLeftOut(t) || !chosenReleases.includes(previousRelease)) return
   // The other samples use features that raise the cluster version.
   const samples = clusterSamplesOf(previousRelease).filter(([name]) =>
     ['keys', 'redis', 'users'].includes(name),
   )
-  const { cluster, upgrade, rollBack, resume } = await startWithSamples(t, previousRelease, [], samples)
+  const { cluster, upgrade, upgradeSome, rollBack, resume } = await startWithSamples(
+    t,
+    previousRelease,
+    [],
+    samples,
+  )
   for (const node of cluster.nodes) assert.equal((await node.status()).group.clusterVersion, 3)
-  await upgrade()
+  await upgradeSome()
   await rollBack()
   await upgrade()
   await resume()
@@ -44,7 +50,7 @@ function clusterSamplesOf(release: Release): NamedSample[] {
   return samplesOf(release).map(([name, sample]) => [name, name === 'redis' ? mergingRedis : sample])
 }
 
-/** Starts three nodes of the release, and writes the samples. `upgrade` and `rollBack` check them at each node. */
+/** Starts three nodes of the release, and writes the samples. Each change of their builds checks them at each node. */
 async function startWithSamples(
   t: TestContext,
   release: Release,
@@ -75,9 +81,9 @@ async function startWithSamples(
       }
     }
   }
-  const restartWith = async (build: string | undefined): Promise<void> => {
+  const restartWith = async (build: string | undefined, nodes = cluster.nodes): Promise<void> => {
     await Promise.all(cluster.nodes.map((node) => node.stop()))
-    for (const node of cluster.nodes) node.build = build
+    for (const node of nodes) node.build = build
     await cluster.start()
   }
   const upgrade = async (): Promise<void> => {
@@ -93,6 +99,10 @@ async function startWithSamples(
       return true
     })
   }
+  const upgradeSome = async (): Promise<void> => {
+    await restartWith(undefined, cluster.nodes.slice(1))
+    await checkSamples(library)
+  }
   const rollBack = async (): Promise<void> => {
     await restartWith(await releasedBuild(release))
     await checkSamples(library)
@@ -100,5 +110,5 @@ async function startWithSamples(
   const resume = async (): Promise<void> => {
     for (const [, sample] of samples) await sample.resume(first, presentLibrary)
   }
-  return { cluster, upgrade, rollBack, resume }
+  return { cluster, upgrade, upgradeSome, rollBack, resume }
 }

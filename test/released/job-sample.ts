@@ -1,6 +1,6 @@
 // Queues with jobs in every state: done, waiting, delayed, waiting for a retry, cancelled and dead.
 import assert from 'node:assert/strict'
-import type { Client, Job, JobCounts, Jobs } from '../../src/index.ts'
+import type { Client, Job, JobCounts, JobStatus, Jobs } from '../../src/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { withClient } from './library.ts'
 import type { Sample } from './sample.ts'
@@ -77,10 +77,10 @@ export const jobsWithIds: Sample = {
   read: (server, library) =>
     withClient(server, library, async (client) => {
       const bills = client.jobs<string>('bills')
-      const statuses = await Promise.all(ids.map((id) => bills.get(id)))
+      const statuses = await Promise.all(ids.map((id) => bills.get(id).then(withPresentState)))
       assert.deepEqual(
         statuses.map((status) => status?.state),
-        ['finished', 'dead', 'cancelled', 'waiting', 'waiting'],
+        ['finished', 'dead', 'cancelled', 'delayed', 'waiting'],
       )
       return { statuses, schedules: await bills.schedules(), settings: await bills.settings() }
     }),
@@ -128,7 +128,7 @@ export const jobsWithResults: Sample = {
     withClient(server, library, async (client) => {
       const exports = exportsOf(client)
       const statuses = await Promise.all(
-        ['done', 'low', 'normal', 'high', 'postponed'].map((id) => exports.get(id)),
+        ['done', 'low', 'normal', 'high', 'postponed'].map((id) => exports.get(id).then(withPresentState)),
       )
       const settings = await exports.settings()
       assert.deepEqual(
@@ -151,6 +151,11 @@ export const jobsWithResults: Sample = {
       assert.deepEqual(runs, ['high', 'replacement', 'low'])
       assert.equal(await exports.result('normal'), 'replacement.pdf')
     }),
+}
+
+/** Up to 0.3.0, a delayed job had the state `waiting` and a `dueMs`. */
+function withPresentState<Status extends JobStatus>(status: Status | undefined): Status | undefined {
+  return status?.state === 'waiting' && status.dueMs !== undefined ? { ...status, state: 'delayed' } : status
 }
 
 function untilCounts(queue: Pick<Jobs<string>, 'counts'>, wanted: JobCounts): Promise<boolean> {

@@ -167,12 +167,13 @@ export function schemaLoad(t: Context, servers: readonly Server[]): CheckedLoad 
   }
 }
 
-/** A service that publishes events, counts them in a stream, and runs jobs. Instances of two builds can share the work. */
+/** A service that publishes events, counts them in a stream, and runs jobs. Instances of two builds can share the stream. */
 export class Service {
   readonly client: Client
   readonly #library: Library
   readonly #finishedJobs: Set<string>
-  #workers: { readonly stream: StreamWorker; readonly jobs: JobWorker } | undefined
+  #stream: StreamWorker | undefined
+  #jobs: JobWorker | undefined
 
   /** `finishedJobs` gets the id and the data of each job that this instance has run. */
   constructor(library: Library, endpoints: readonly string[], finishedJobs: Set<string>) {
@@ -182,26 +183,35 @@ export class Service {
   }
 
   async start(): Promise<void> {
+    await this.startStream()
+    await this.startJobs()
+  }
+
+  async startStream(): Promise<void> {
     const tally = this.#library.program('tally')
     tally
       .stream<number>('events')
       .groupBy(() => 'all')
       .count({ name: 'events' })
     await this.client.topic('events').create({ partitions: 1 })
-    const stream = await this.#library.startWorker(this.client, tally, { stateDirectory: false })
-    const jobs = await this.client
+    this.#stream = await this.#library.startWorker(this.client, tally, { stateDirectory: false })
+  }
+
+  /** A worker of the present build gets jobs only when all nodes are upgraded, and one of the release only until then. */
+  async startJobs(): Promise<void> {
+    this.#jobs = await this.client
       .jobs<number>('chores')
       .work(({ id, data }) => this.#finishedJobs.add(`${id} ${data}`), { onError: () => undefined })
-    this.#workers = { stream, jobs }
   }
 
   countedEvents(): Promise<unknown> {
-    return present(this.#workers, 'the service runs').stream.get('events', 'all')
+    return present(this.#stream, 'the service runs').get('events', 'all')
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#workers?.stream.stop(), this.#workers?.jobs.stop()])
-    this.#workers = undefined
+    await Promise.all([this.#stream?.stop(), this.#jobs?.stop()])
+    this.#stream = undefined
+    this.#jobs = undefined
     await this.client.close()
   }
 }
