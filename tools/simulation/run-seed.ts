@@ -25,6 +25,8 @@ const reduceEffort = 40
 const impatientEvery = 8
 /** One of so many has sick nodes. */
 const sickEvery = 32
+/** One of so many has jobs. */
+const jobsEvery = 8
 
 /** The result of a seed, as plain data that can be sent between threads. */
 export interface SeedReport {
@@ -46,7 +48,7 @@ export interface SeedReport {
 /** Runs one seed. With `withStory`, a failure is reduced and gets a story; otherwise the report has only the facts. */
 export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): Promise<SeedReport> {
   const startServer = serverOf(plan.server)
-  const options = { ...drawnFor(seed, plan.change), ...plan.change }
+  const options = optionsOf(seed, plan)
   const isReplayed = plan.replayEvery > 0 && seed % plan.replayEvery === 0
   let result: SimulationResult
   try {
@@ -70,16 +72,24 @@ export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): 
   }
 }
 
+function optionsOf(seed: number, { change, server }: RunPlan): SimulationOptions {
+  const hasJobs = server === 'quorate' && isFree(change) && seed % jobsEvery === 1
+  return { ...drawnFor(seed, change), ...(hasJobs && { jobWorkers: 2 }), ...change }
+}
+
+/** Whoever sets further options gets the run that these describe. */
+function isFree(change: Partial<SimulationOptions>): boolean {
+  return Object.keys(change).every((name) => name === 'dataNodes')
+}
+
 function drawnFor(seed: number, change: Partial<SimulationOptions>): SimulationOptions {
   const { redisClients, consistentRedis, dataNodes } = change
   const drawn = dataNodes
     ? drawPlacedOptions(seed, dataNodes)
     : drawOptions(seed, redisClients, consistentRedis)
-  // Whoever sets further options gets the run that these describe.
-  const isFree = Object.keys(change).every((name) => name === 'dataNodes')
-  if (change.sickNodes ?? (isFree && !dataNodes && seed % sickEvery === sickEvery - 2))
+  if (change.sickNodes ?? (isFree(change) && !dataNodes && seed % sickEvery === sickEvery - 2))
     return withSickNodes(seed)
-  const isImpatient = change.impatient ?? (isFree && seed % impatientEvery === impatientEvery - 1)
+  const isImpatient = change.impatient ?? (isFree(change) && seed % impatientEvery === impatientEvery - 1)
   return isImpatient ? withImpatientClients(drawn, seed) : drawn
 }
 

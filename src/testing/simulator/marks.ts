@@ -130,6 +130,8 @@ const clientMarks: readonly Mark[] = [
   },
   { name: 'client wrote and closed', meaning: 'the pipeline of a client that closed at once was checked' },
   { name: 'lock-retried', meaning: 'a client got a lock after an earlier call with its lease had failed' },
+  { name: 'job committed', meaning: 'a job ended in a transaction, after a step and a sleep' },
+  { name: 'job lock lost', meaning: 'a run whose lock had expired was refused' },
   { name: 'watch-compacted', meaning: 'a watch was cancelled because its next revision was compacted' },
   { name: 'watch-progress', meaning: 'a watch without events received a progress message' },
   { name: 'watch-progress-of-all', meaning: 'one progress message covered all watches of a stream' },

@@ -62,6 +62,7 @@ function smallerOptions(options: SimulationOptions): SimulationOptions[] {
     smaller.push({ ...options, redisClients: options.redisClients - 1 })
   }
   if (options.lockClients) smaller.push({ ...options, lockClients: options.lockClients - 1 })
+  if (options.jobWorkers) smaller.push({ ...options, jobWorkers: options.jobWorkers - 1 })
   if (options.dataMembers) smaller.push({ ...options, dataMembers: options.dataMembers - 1 })
   if (options.keys > 1) smaller.push({ ...options, keys: 1 })
   if (options.chaosMs > 500) smaller.push({ ...options, chaosMs: Math.ceil(0.8 * options.chaosMs) })

@@ -113,6 +113,7 @@ export function describeRun(result: SimulationResult): string {
     ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
     ...(result.options.dataNodes ? [`data nodes ${result.options.dataNodes}`] : []),
     ...(result.options.lockClients ? ['locks'] : []),
+    ...(result.options.jobWorkers ? [`jobs ${result.marks.get('job committed') ?? 0}`] : []),
     ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,
     `revisions ${result.revisions}`,

@@ -32,6 +32,7 @@ import {
   DataMemberOperator,
   ExpiryLoad,
   ImpatientLoad,
+  JobLoad,
   LockLoad,
   LogCollector,
   Operator,
@@ -189,6 +190,7 @@ class Run {
     if (topics !== undefined && createWorkload !== undefined)
       this.#workloads.push(createWorkload(this.#cluster, topics, this.#random.fork()))
     if (options.impatient) this.#workloads.push(new ClosingLoad(this.#cluster, seed, journal))
+    if (options.jobWorkers) this.#workloads.push(new JobLoad(this.#cluster, seed))
     if (options.checksExpiry) this.#workloads.push(new ExpiryLoad(this.#cluster, seed))
   }
 

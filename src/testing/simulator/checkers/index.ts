@@ -5,6 +5,7 @@
  * Files in reading order:
  * - Keys: `history`, `kv-model`, `check-kv`, `check-transactions` with `transaction-steps` and `cycles`, `check-watch`,
  *   `check-session`, `check-lease`, `check-owners`.
+ * - Jobs: `check-receipts`.
  * - Topics: `check-topics`, `check-topic-transactions`, `check-linked-records`, `check-group-members`, `check-topic-changes`,
  *   `check-group-changes`.
  * - Always-writable Redis: `redis-history`, and `check-redis` with `check-redis-strings`, `check-redis-counters`,
@@ -59,6 +60,7 @@ export {
 } from './check-linearizable.ts'
 export { checkLinkedRecords } from './check-linked-records.ts'
 export { checkOwners, type Ownership } from './check-owners.ts'
+export { checkReceipts, type OrderedJob, receiptPromises } from './check-receipts.ts'
 export { checkRedis } from './check-redis.ts'
 export { checkSessions, type NumberedRequest } from './check-session.ts'
 export {

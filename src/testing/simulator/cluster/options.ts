@@ -108,6 +108,8 @@ export interface SimulationOptions {
   readonly dataNodes?: number
   /** Clients of one lock or election that close their calls and retry. Default: 0. */
   readonly lockClients?: number
+  /** Workers of a job queue, beside a producer. Only the real server has jobs. Default: 0. */
+  readonly jobWorkers?: number
   /** Clients give up while nodes hang. `withImpatientClients` has the other options for them. Default: false. */
   readonly impatient?: boolean
   /** Nodes are short of disk space or memory, or have slow disks. `withSickNodes` has the other options. Default: false. */
@@ -131,6 +133,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
     'dataMembers',
     'dataNodes',
     'lockClients',
+    'jobWorkers',
     'impatient',
     'sickNodes',
     'users',
@@ -180,6 +183,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     dataNodes: 0,
     impatient: false,
     sickNodes: false,
+    jobWorkers: 0,
     lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
     checksGossip,

@@ -261,6 +261,11 @@ export interface SimulatedServer {
   execute(request: ServerRequest, terms?: CallTerms): Promise<ServerAnswer>
   /** Rejects like `execute`. Default: the server has neither users nor data members. */
   unary?(call: UnaryCall, terms: CallTerms): Promise<Uint8Array>
+  /** Opens any stream as root, with one request. Default: the server has no jobs. */
+  openStream?(
+    call: Omit<UnaryCall, 'token'>,
+    listener: { onMessage(message: Uint8Array): void; onEnd(): void },
+  ): { close(): void }
   /** Default: the server does not gossip. */
   viewMembers?(): GossipView
   openWatches(listener: WatchListener): ServerWatchStream

@@ -3,6 +3,7 @@
  *
  * Files in reading order:
  * - Keys: `client` with `request-drawer` and `lease-user`, `watcher`, `watch-browser`, `lock-load`.
+ * - Jobs: `job-load`.
  * - Topics: `topic-load` with `linked-writer` (keys and records in one transaction).
  * - Changes under load: `change-operators` with `operator-calls` runs `topic-operator` with `changed-topic-client`,
  *   `group-operator`, `database-operator` and `user-operator`.
@@ -23,6 +24,7 @@ export { ConsistentLoad } from './consistent-load.ts'
 export { DataMemberOperator } from './data-members.ts'
 export { ExpiryLoad } from './expiry-load.ts'
 export { ImpatientLoad } from './impatient-load.ts'
+export { JobLoad } from './job-load.ts'
 export { LockLoad } from './lock-load.ts'
 export { Operator } from './operator.ts'
 export { PlacementOperator } from './placement-operator.ts'

@@ -68,7 +68,7 @@ import {
   watchCreateMessage,
   watchMessageOf,
 } from '../cluster/index.ts'
-import { callUnary, endingText, InProcessStream } from './in-process-grpc.ts'
+import { callUnary, endingText, InProcessStream, type StreamClient } from './in-process-grpc.ts'
 
 const asRoot: Metadata = new Map([['token', rootToken]])
 
@@ -162,6 +162,12 @@ export class EtcdClient {
       renew: (id) => stream.write(encodeLeaseIdRequest({ id })),
       close: () => stream.cancel(),
     }
+  }
+
+  openStream({ path, message }: Omit<UnaryCall, 'token'>, listener: StreamClient): { close(): void } {
+    const stream = this.#open(path, listener)
+    stream.write(message)
+    return { close: () => stream.cancel() }
   }
 
   /** Renews a lease on a stream of its own. The client ends the stream after its only message. */

@@ -151,6 +151,12 @@ class QuorateUnderSimulation implements SimulatedServer {
     return stream
   }
 
+  openStream(...given: Parameters<EtcdClient['openStream']>): { close(): void } {
+    const stream = this.#client.openStream(...given)
+    this.#streams.add(stream)
+    return stream
+  }
+
   get raft(): NonNullable<SimulatedServer['raft']> {
     return this.#node.raft
   }
