@@ -39,10 +39,6 @@ export async function topicWorkload(access: Access, retentionSeconds: number, lo
   })().catch((error: unknown) => load.noteError('consumer', error))
   const jobs = client.jobs<string>('shop.mails')
   await jobs.schedule('tick', 'tick', { everyMs: 2_000 })
-  // A queue frees whole segments of 16 MiB, and the test would take most of its time to fill one.
-  await jobs.create()
-  for (const name of [jobs.topic, `${jobs.topic}.delayed`])
-    await configureTopic(admin, name, new Map([['segment.ms', String(segmentMs)]]))
   const worker = await jobs.work(
     ({ data, attempt }) => {
       if (numberIn(data) % 10 === 1 && attempt === 1) throw new Error('a first attempt fails')

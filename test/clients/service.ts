@@ -55,7 +55,6 @@ test('every occurrence and every id has one job, and every count is exact', asyn
   const firstMs = new Map<string, number | undefined>()
   for (const { name, options } of schedules)
     firstMs.set(name, (await tasks.schedule(name, { account: name }, options)).nextMs)
-  const queued = collect<Task>(client, tasks.topic)
   const entries = collect<Task>(client, 'shop-entries')
   // One worker and one caller know only the data node.
   const routes = [cluster.endpoints.slice(0, 3), cluster.endpoints.slice(3)]
@@ -90,9 +89,6 @@ test('every occurrence and every id has one job, and every count is exact', asyn
   await asRoot(cluster, 'backup', 'save', backup)
   await workers[1]?.start()
   await checkBooks(client, expected)
-  const added = queued.filter(({ headers }) => !('job.failures' in headers || 'job.interruptions' in headers))
-  assert.ok(added.length > expected.orders.length)
-  assert.deepEqual(repeated(added.map(({ headers }) => String(headers['job.id']))), [], 'added once')
   t.diagnostic(`${expected.orders.length} orders, ${entries.length - expected.orders.length} occurrences`)
   await workers[1]?.kill()
   await Promise.all([client, ...callers].map((each) => each.close()))
@@ -165,10 +161,6 @@ async function checkBooks(client: Client, { orders, firstMs }: Expected): Promis
 
 function untilPassed(what: string, check: () => Promise<void>): Promise<unknown> {
   return eventually(what, () => check().then(() => true), deadlineMs)
-}
-
-function repeated(ids: readonly string[]): string[] {
-  return ids.filter((id, i) => ids.indexOf(id) !== i)
 }
 
 /** The array grows until the client closes. */

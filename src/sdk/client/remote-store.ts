@@ -43,11 +43,11 @@ import {
   type WaitOptions,
   wholeNumber,
 } from '../embedded/index.ts'
+import type { JobPort } from '../jobs/index.ts'
 import type { Messaging } from '../messaging/index.ts'
 import { type Client, type Coordination, TtlLeases } from '../recipes/index.ts'
 import { Credentials, type Login } from './credentials.ts'
 import type { Discovery } from './discovery.ts'
-import type { JobPort } from '../jobs/index.ts'
 import { remoteJobPort } from './job-port.ts'
 import { ClientLease } from './leases.ts'
 import { readLongList } from './long-list.ts'

@@ -48,8 +48,8 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   /** The job does not start before `delayMs` has passed. It never starts earlier than planned. False: no such job waits. */
   postpone(id: string, delayMs: number, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
   /**
-   * Gives a job the event that it awaits under this name, now or later. False: the job has one already, has stopped waiting for it,
-   * or is finished or cancelled. Error `job-not-found`.
+   * Gives a job the event that it awaits under this name, now or later. False: the job has one already, has stopped waiting for
+   * it, or is finished or cancelled. Error `job-not-found`.
    */
   sendEvent(
     id: string,
@@ -93,8 +93,8 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
   stats(options?: Pick<CallOptions, 'signal'>): Promise<QueueStats>
   /**
-   * A page of jobs: waiting ones by priority and arrival, delayed and sleeping ones by their time, finished ones the latest first.
-   * A list is no snapshot: a job that moves meanwhile can be on two pages, or on none.
+   * A page of jobs: waiting ones by priority and arrival, delayed and sleeping ones by their time, finished ones the latest
+   * first. A list is no snapshot: a job that moves meanwhile can be on two pages, or on none.
    */
   list(state: JobState, options?: ListJobsOptions): Promise<JobPage<Seen, AsJson<Progress>>>
   /** Removes the waiting jobs with their statuses, and resolves with their number. Running ones go on. */

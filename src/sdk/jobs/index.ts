@@ -4,13 +4,13 @@
  *
  * Invariants
  * 1. The operations of a program happen in the order of its calls, and each at most once.
- * 2. No more handlers run than a worker's concurrency, also after it has lost its locks. A handler past its timeout does not count.
+ * 2. No more handlers run than a worker's concurrency, also after it has lost its locks. One past its timeout does not count.
  * 3. A worker aborts the signal of a run before the server can give the job to another.
  * 4. A program has one stream for all statuses that it awaits, and one for each worker.
  *
- * Files in reading order: `contract` (the types that programs use), `port` (the server), `jobs` with `options`, `new-jobs` and `shown`
- * (the calls); `client`, `writer` and `failures` (sending); `statuses` and `watch` (waiting); `transaction`; `worker`, `run`, `steps`
- * and `errors`; `takeover` (the topic for producers); `clock-follower` (for the clock of a test cluster).
+ * Files in reading order: `contract` (the types that programs use), `port` (the server), `jobs` with `options`, `new-jobs` and
+ * `shown` (the calls); `client`, `writer` and `failures` (sending); `statuses` and `watch` (waiting); `transaction`; `worker`,
+ * `run`, `steps` and `errors`; `takeover` (the topic for producers); `clock-follower` (for the clock of a test cluster).
  */
 export { JobClient } from './client.ts'
 export type {

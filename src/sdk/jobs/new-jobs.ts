@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/util/index.ts'
-import { jobPriority, type NewJob as JobMessage } from '../../etcd/codec/index.ts'
+import { type NewJob as JobMessage, jobPriority } from '../../etcd/codec/index.ts'
 import { jobLimits } from '../../etcd/jobs/index.ts'
 import { bytes, describe, invalid, readFields } from '../arguments/index.ts'
 import type { Codec } from '../topics/index.ts'

@@ -161,7 +161,7 @@ describe('the permissions of a queue', () => {
     assert.deepEqual([await node.get('salary'), (await node.jobs('others').counts()).pending], [undefined, 0])
   })
 
-  test('the open streams of a user whose permission is revoked show no more, and its worker goes on with a new grant', async () => {
+  test('open streams show no more after their permission is revoked, and a worker goes on with a new grant', async () => {
     const [jobs, own] = [clientOf('dismissed').jobs<string>('mails'), node.jobs<string>('mails')]
     await own.drain()
     const ran: string[] = []

@@ -1,3 +1,4 @@
+import type { LeaseId } from '../../base/util/index.ts'
 import type {
   DescribeQueuesRequest,
   DescribeQueuesResponse,
@@ -16,7 +17,6 @@ import type {
   WorkRequest,
   WorkResponse,
 } from '../../etcd/codec/index.ts'
-import type { LeaseId } from '../../base/util/index.ts'
 import type { Lease, TransactionInput } from '../api/index.ts'
 import type { TransactionKeys } from './contract.ts'
 

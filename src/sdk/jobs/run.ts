@@ -82,7 +82,7 @@ export class Run implements StepHost {
     const ending = await (isTraced() ? this.#handleTraced(job) : this.#handle(job))
     this.#isOver = true
     for (const timer of this.#timers ?? []) timer.cancel()
-    this.#sendProgress()
+    void this.#sendProgress()
     return this.#outcomeOf(ending, job)
   }
 
@@ -194,7 +194,7 @@ export class Run implements StepHost {
   }
 
   suspend(waits: readonly JobWait[]): void {
-    if (this.#committing !== undefined) return void this.#committing.then(() => this.suspend(waits))
+    if (this.#committing !== undefined) return void this.#committing.then(() => this.#steps?.suspendIfIdle())
     this.#ending.resolve({ waits: [...waits] })
     this.#abort(new QuorateError('cancelled', 'the job sleeps, and its handler will run again'))
   }

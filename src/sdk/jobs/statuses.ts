@@ -108,7 +108,10 @@ export class StatusStream {
 
   #ended(error: unknown): void {
     this.#stream = undefined
-    if (!isPassing(error)) return this.end(explained(error))
+    if (!isPassing(error)) {
+      this.end(explained(error))
+      return
+    }
     const { time, entropy } = this.#link
     this.#timer?.cancel()
     this.#timer = time.startTimer(backoffMs(retries, this.#failureCount++, randomUnit(entropy)), () => {

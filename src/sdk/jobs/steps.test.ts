@@ -228,6 +228,18 @@ story('a race of waits has the same winner in later runs, when all of them are d
     assert.ok(seen.length > 1 && seen.every((each) => each === id), `${id}: ${seen}`)
 })
 
+story('a commit that fails after a race is retried, and the job does not sleep for the loser', async (s) => {
+  await begin(s, async (job) => {
+    const answer = await Promise.race([job.waitForEvent('yes'), job.waitForEvent('no')])
+    return await job.commit(async (keys) => {
+      await keys.get('stock')
+      return job.attempt === 1 ? assert.fail('out of stock') : answer
+    })
+  })
+  await s.complete(s.adder.jobs.sendEvent('a', 'yes', 'please'))
+  assert.equal(await resultOf(s), 'please')
+})
+
 story('a job with steps goes on to its end before its replacement begins', async (s) => {
   const events: string[] = []
   await begin(s, async (job) => {

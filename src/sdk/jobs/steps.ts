@@ -196,7 +196,7 @@ export class Steps {
     return recorded
   }
 
-  /** Steps that are asked for together resolve in the order in which they were done, so a race has the same winner in each run. */
+  /** Steps that are asked for together resolve in the order in which they were done, so a race keeps its winner. */
   async #replay(step: JobStep, loading?: Promise<unknown>): Promise<unknown> {
     await new Promise<void>((resolve) => {
       if (this.#replayed.push({ step, loading, resolve }) === 1) queueMicrotask(() => void this.#endReplays())
@@ -217,18 +217,18 @@ export class Steps {
       return await work()
     } finally {
       this.#runningCount--
-      void this.#suspendIfIdle()
+      void this.suspendIfIdle()
     }
   }
 
   #wait(wait: JobWait): Promise<never> {
     this.#waits.push(wait)
-    void this.#suspendIfIdle()
+    void this.suspendIfIdle()
     return new Promise(() => undefined)
   }
 
   /** The handler first gets a turn, in which it may begin further steps or end. */
-  async #suspendIfIdle(): Promise<void> {
+  async suspendIfIdle(): Promise<void> {
     if (this.#waits.length === 0) return
     await this.#host.queue.client.link.time.yieldTurn()
     if (this.#runningCount === 0) this.#host.suspend(this.#waits)

@@ -2,8 +2,8 @@ import type { Timer } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type JobStatus, jobState } from '../../etcd/codec/index.ts'
 import type { Queue } from './new-jobs.ts'
-import { stateNames } from './shown.ts'
 import { timerMsMax } from './options.ts'
+import { stateNames } from './shown.ts'
 
 /** A wait lasts up to this much longer for its first status, because the job may be over already. */
 const firstStatusMs = 5_000

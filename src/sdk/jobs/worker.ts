@@ -198,7 +198,7 @@ export class Worker {
     return { kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots, leaves } }
   }
 
-  /** The server may still know the lease, after an outage that has kept all renewals away. So earlier outcomes are still reported. */
+  /** The server may still know the lease after an outage, so the outcomes from before the loss are still reported. */
   #lose(lease: Lease | undefined, cause: unknown): void {
     if (lease === undefined || lease !== this.#lease || this.#over.signal.aborted) return
     this.#lease = undefined

@@ -67,8 +67,8 @@ export class Writer {
   }
 
   /**
-   * Rejects with the operation's refusal, or after a minute without a response: with `outcome-unknown` if it may have happened. It
-   * is not sent once its signal is aborted.
+   * Rejects with the operation's refusal, or after a minute without a response: with `outcome-unknown` if it may have happened.
+   * It is not sent once its signal is aborted.
    */
   write(operation: JobOperation, signal?: AbortSignal): Promise<JobResult> {
     const isOfWorker = operation.kind === 'slots' || runOf(operation) !== undefined

@@ -1,6 +1,6 @@
-import { QuorateError } from '../../base/util/index.ts'
 import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import { callOverHttp, type RegistryCall, type RemoteRegistry } from '../../schemas/client/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
 import {

@@ -3,8 +3,8 @@ import { isQuorateError, type LeaseId, latin1FromBytes, QuorateError } from '../
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
 import {
   type CallOptions,
-  type CompareInput,
   type Committer,
+  type CompareInput,
   checkOptions,
   type DeleteInput,
   type Key,

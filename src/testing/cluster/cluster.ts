@@ -1,5 +1,5 @@
-import type { ClockFollower } from '../../base/io/index.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClockFollower } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { refuseOptions } from '../../sdk/api/index.ts'
 import { announceTestClock } from '../../sdk/client/index.ts'

@@ -65,7 +65,7 @@ export class JobLoad {
     this.#firstMs = nextMs
   }
 
-  /** Adds one job: by a call, by a transaction, or as a record. One with an id of its own is repeated until that has succeeded. */
+  /** Adds one job: by a call, by a transaction, or as a record. One with an id of its own is repeated after an error. */
   async add(program: LoadProgram): Promise<void> {
     const { random, client } = program
     const { history, now, isAlone } = this.#options

@@ -133,7 +133,8 @@ export class ProgramLine {
         const isWell = !this.#isCut(target) && wired.node.raft.leader !== 0n
         if (isOver || !isAlive() || failedCount > silenceMsMax / pingMs) {
           feed?.close()
-          return reply(() => end(lost('the node has ended the stream')))
+          reply(() => end(lost('the node has ended the stream')))
+          return
         }
         reply(() => undefined)
         wired.platform.time.startTimer(pingMs, () => ping(isWell ? 0 : failedCount + 1))
