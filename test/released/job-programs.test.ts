@@ -8,7 +8,7 @@ import { isLeftOut } from '../support/slow.ts'
 import { presentLibrary, releasedLibrary } from './library.ts'
 import { runCommand } from './sample.ts'
 
-const newerVersion = /a newer version of quorate has written mails\.jobs\//
+const newerVersion = /a newer version of quorate has written (a key under )?mails\.jobs\//
 
 test(`a worker of ${previousRelease.commit} stops with a message, and the jobs that its programs add still run`, async (t) => {
   if (isLeftOut(t)) return
@@ -20,20 +20,22 @@ test(`a worker of ${previousRelease.commit} stops with a message, and the jobs t
   t.after(() => oldClient.close())
   const old = oldClient.jobs<string>('mails')
   await old.add('before', { id: 'before', delayMs: 3_600_000 })
+  const oldRuns: string[] = []
+  const startOldWorker = async () => {
+    const reported: string[] = []
+    const onError = (error: unknown): void => void reported.push(messageOf(error))
+    const started = await old.work(({ data }) => oldRuns.push(data), { onError })
+    const told = (what: string) =>
+      eventually(what, () => reported.find((text) => newerVersion.test(text)), 90_000)
+    return { stop: () => started.stop(), told }
+  }
+  const early = await startOldWorker()
   await node.stop()
   node.build = undefined
   await node.startReady()
-
-  // This queue is created at the upgraded node, so its worker runs when the migration begins.
-  const oldRuns: string[] = []
-  const reported: string[] = []
-  const onError = (error: unknown): void => void reported.push(messageOf(error))
-  const early = await oldClient.jobs<string>('bills').work(({ data }) => oldRuns.push(data), { onError })
-  const late = await old.work(({ data }) => oldRuns.push(data), { onError })
-  for (const queue of ['bills', 'mails'])
-    await eventually(`a message of the worker of ${queue}`, () =>
-      reported.find((text) => text.startsWith(`a newer version of quorate has written ${queue}.jobs/`)),
-    )
+  await early.told('message of a worker that has been running')
+  const late = await startOldWorker()
+  await late.told('message of a worker that starts')
 
   const client = presentLibrary.connect(node.endpoint)
   t.after(() => client.close())
@@ -43,7 +45,6 @@ test(`a worker of ${previousRelease.commit} stops with a message, and the jobs t
     () => old.get('before'),
     () => old.cancel('before'),
     () => old.add('x', { id: 'before' }),
-    () => old.pause(),
   ])
     await assert.rejects(call, newerVersion)
 

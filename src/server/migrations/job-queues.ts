@@ -25,6 +25,7 @@ import {
   fieldsOf,
   formats,
   idOf,
+  isFence,
   isOver,
   keysOf,
   scheduleOf,
@@ -43,6 +44,8 @@ import {
 const timeoutMs = 5_000
 /** Old workers get this time to see a change of the settings. */
 const noticeMs = 500
+/** A worker that connects again after the restart of its node misses the first notice. */
+const noticeAgainMs = [5_000, 20_000, 60_000]
 const runningMsMax = 30_000
 const runningPollMs = 250
 /** An old program gets an error for the id of a copied job for this time. */
@@ -83,6 +86,8 @@ export class JobQueueMigration implements OldQueues {
   readonly #clear = { queues: new Set<string>(), untilMs: 0 }
   /** The queues without topics whose keys this node is copying. */
   readonly #copying = new Map<string, Promise<void>>()
+  /** When the workers of the queues that this node has migrated get further notices. */
+  readonly #noticesDue = new Map<string, number[]>()
 
   constructor(node: MigratingNode) {
     this.#node = node
@@ -105,9 +110,7 @@ export class JobQueueMigration implements OldQueues {
   isMigrated(queue: string): boolean {
     const { core } = this.#node
     const row = core.jobs.queue(queue)
-    if (row !== undefined) return row.isMigrated
-    const settings = new KeyChanges(core).get(keysOf(queue).settings)
-    return settings !== undefined && fieldsOf(settings).format === formats.fence
+    return row?.isMigrated ?? isFence(new KeyChanges(core).get(keysOf(queue).settings))
   }
 
   // ---- requests, at any voter -----------------------------------------------------------------------------
@@ -192,8 +195,14 @@ export class JobQueueMigration implements OldQueues {
 
   /** It also gives the queue its topic for producers, which thus stays in use when the other topics are deleted. */
   async follow(queue: string, signal: AbortSignal): Promise<void> {
-    const { core, broker } = this.#node
+    const { core, broker, time } = this.#node
     await this.#copyControl(queue, signal)
+    const due = this.#noticesDue.get(queue) ?? []
+    if ((due[0] ?? Infinity) <= time.monotonicMs()) {
+      due.shift()
+      if (due.length === 0) this.#noticesDue.delete(queue)
+      await this.#notifyWorkers(queue, signal)
+    }
     signal.throwIfAborted()
     const [row, topic] = [core.jobs.queue(queue), broker.topic(topicOfQueue(queue))]
     if (
@@ -217,18 +226,35 @@ export class JobQueueMigration implements OldQueues {
   }
 
   /** A worker that runs does not report settings that it cannot read, so it gets a notice between two fences. */
-  async #stopWorkers(queue: string, signal: AbortSignal): Promise<void> {
-    const { time, core, broker } = this.#node
-    const untilMs = time.monotonicMs() + runningMsMax
+  async #notifyWorkers(queue: string, signal: AbortSignal): Promise<void> {
+    const { time, core } = this.#node
     const { settings, seats } = keysOf(queue)
     await sleep(time, noticeMs, signal)
-    if (this.topicsOf(queue).length === 0) return
+    signal.throwIfAborted()
     const changes = new KeyChanges(core)
+    // The entry would create an obliterated queue again.
+    if (
+      core.jobs.queue(queue) === undefined ||
+      this.topicsOf(queue).length === 0 ||
+      !isFence(changes.get(settings))
+    )
+      return
     changes.put(seats, fenceWith())
     changes.put(settings, notice)
     await this.#commit(emptyCopy(queue), changes.transaction(), signal)
     await sleep(time, noticeMs, signal)
     await this.#copySettings(queue, signal)
+  }
+
+  async #stopWorkers(queue: string, signal: AbortSignal): Promise<void> {
+    const { time, broker } = this.#node
+    const startMs = time.monotonicMs()
+    const untilMs = startMs + runningMsMax
+    this.#noticesDue.set(
+      queue,
+      noticeAgainMs.map((ms) => startMs + ms),
+    )
+    await this.#notifyWorkers(queue, signal)
     for (const { topic, partition } of this.#sourcesOf(queue).filter(isReadyTopic)) {
       const read = (): Promise<CommittedPage> => broker.committed.read(topic, partition, 0, timeoutMs)
       while (time.monotonicMs() < untilMs && hasRunningJobs(await read())) {

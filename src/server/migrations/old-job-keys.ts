@@ -39,6 +39,10 @@ export function fieldsOf(value: Uint8Array): Fields {
   return Object(parsed(utf8Decode(value) ?? ''))
 }
 
+export function isFence(value: Uint8Array | undefined): boolean {
+  return value !== undefined && fieldsOf(value).format === formats.fence
+}
+
 export function fenceWith(fields: Fields = {}): Uint8Array {
   return utf8Encode(JSON.stringify({ format: formats.fence, ...fields }))
 }
