@@ -1,6 +1,6 @@
-// The restore of one queue from a backup, in many commands. The queue has the progress, and refuses all other operations until the
-// end. Entries bring numbers from 1 on, for which the beginning reserves a range. The counts and links between rows are derived
-// here and not taken over, so the queue is whole after each entry, whatever the entries are.
+// The restore of one queue from a backup, in many commands. The queue has the progress, and refuses all other operations until
+// the end. Entries bring numbers from 1 on, for which the beginning reserves a range. The counts and links between rows are
+// derived here and not taken over, so the queue is whole after each entry, whatever the entries are.
 import { emptyBytes, present, type Steps } from '../../base/util/index.ts'
 import {
   encodeChildRow,

@@ -2,9 +2,9 @@ import { concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
-  decodeRestoreCommand,
   decodeReadBackupRequest,
   decodeRedisBackupRequest,
+  decodeRestoreCommand,
   decodeRestoreQueueRequest,
   decodeRestoreTopicRequest,
   encodeOpenBackupResponse,

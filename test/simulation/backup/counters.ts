@@ -10,7 +10,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../../src/base/util/index.ts'
-import { jobState, type JobOperation } from '../../../src/etcd/codec/index.ts'
+import { type JobOperation, jobState } from '../../../src/etcd/codec/index.ts'
 import { blankJob } from '../../../src/etcd/jobs/index.ts'
 import {
   encodeCommand,

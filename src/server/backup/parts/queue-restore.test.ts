@@ -4,6 +4,7 @@ import { hash } from 'node:crypto'
 import test from 'node:test'
 import { JobCore } from '../../../../test/support/job-core.ts'
 import { memorySpool } from '../../../../test/support/memory-spool.ts'
+import { isThorough } from '../../../../test/support/slow.ts'
 import { createNodeTime } from '../../../base/platform/index.ts'
 import {
   type ErrorCode,
@@ -326,7 +327,7 @@ test('the quota refuses a restore in its plan and in each step, and it continues
 
 test('entries that are missing, repeated, misplaced or changed leave a queue that works and can be removed', () => {
   const whole = [...savedOf(savedJobs()).entries(queue)]
-  for (let seed = 1; seed <= 150; seed++) {
+  for (let seed = 1; seed <= (isThorough ? 300 : 30); seed++) {
     const [random, target] = [new SeededRandom(seed), new Target()]
     const changed = (value: unknown): unknown => {
       if (typeof value === 'number') return random.chance(0.02) ? random.between(-1, 7) : value
@@ -336,7 +337,10 @@ test('entries that are missing, repeated, misplaced or changed leave a queue tha
       return Object.fromEntries(Object.entries(value ?? {}).map(([name, field]) => [name, changed(field)]))
     }
     const step = { queue, source: 's', position: 0, entries: [], begin: undefined, end: undefined }
-    target.take({ ...step, begin: { settings: undefined, numberCount: 20, replacedNumber: 0, isMigrated: false } })
+    target.take({
+      ...step,
+      begin: { settings: undefined, numberCount: 20, replacedNumber: 0, isMigrated: false },
+    })
     const position = (): number => target.core.jobs.restoreProgress(queue).position
     for (const entry of whole.flatMap((each) =>
       random.chance(0.1) ? [random.pick(whole)] : random.chance(0.1) ? [each, each] : each,

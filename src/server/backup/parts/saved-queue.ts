@@ -43,7 +43,7 @@ export interface SavedQueue {
 const [jobsSeries, partsSeries] = [`${jobSeries}/queue/jobs`, `${jobSeries}/queue/parts`]
 const noPart = { next: undefined, step: undefined, child: undefined, endsRun: false } as const
 
-/** Returns the queue, or else the names of all. `rows` come in the order of their keys. Errors: those of the rows and the spool. */
+/** Returns the queue, or else the names of all. `rows` come in the order of their keys. Errors: those of rows and spool. */
 export function savedQueueIn(
   rows: Iterable<JobTableRow>,
   name: string,
