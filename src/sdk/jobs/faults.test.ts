@@ -132,7 +132,9 @@ async function run(seed: number): Promise<JobHistory> {
     left !== undefined && scheduler.now < endMs;
     await scheduler.run(2_000)
   )
-    left = await scheduler.complete(load.settle(adder))
+    left = await scheduler.complete(
+      load.settle(adder).catch((error: unknown) => expected(error) ?? `${error}`),
+    )
   assert.equal(left, undefined)
   const digests = () => new Set(nodes.map(({ wired }) => `${wired?.core.appliedIndex} ${wired?.core.digest}`))
   await cluster.until(() => digests().size === 1, 'all replicas have the same state')
