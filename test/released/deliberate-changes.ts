@@ -31,12 +31,27 @@ export const deliberateChanges: readonly DeliberateChange[] = [
     ],
   },
   {
+    reason: 'A job that is not due has the state delayed, and one that waits in a step is sleeping.',
+    edits: [
+      ['src/kafka/jobs/contract.ts', "{ state: 'waiting' |", "{ state: 'waiting' | 'delayed' | 'sleeping' |"],
+    ],
+  },
+  {
     reason: 'A leftJoin always rejects a record that may have missed its row.',
     names: ['LeftJoinOptions', 'onMissedRow'],
   },
   {
     reason: 'A consumer stops at a record that it cannot deliver.',
     edits: [['src/sdk/topics/schemas.test.ts', 'of orders was skipped', 'of orders cannot be delivered']],
+  },
+  {
+    reason:
+      'A queue has no topics and groups of its own, and `quorate jobs` counts its jobs by their states.',
+    tests: [
+      'the commands show and steer a queue',
+      'a queue is deleted with all that it has',
+      'a drain or a deletion that a permission refuses',
+    ],
   },
   {
     reason: 'A taken default port ends the start.',

@@ -12,6 +12,7 @@ import {
   processFields,
   recoverCatalog,
 } from '../../cluster/nodes/index.ts'
+import type { JobService } from '../../etcd/job-service/index.ts'
 import { clusterVersionMax } from '../../etcd/mvcc/index.ts'
 import {
   awaitOverdueLeases,
@@ -39,7 +40,6 @@ import { watchFounder } from './founder.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
 import { openJobs } from './jobs.ts'
-import type { JobService } from '../../etcd/job-service/index.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { awaitKnownUsers } from './known-users.ts'
 import { MemberHealth } from './member-health.ts'
