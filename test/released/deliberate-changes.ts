@@ -41,8 +41,16 @@ export const deliberateChanges: readonly DeliberateChange[] = [
     names: ['LeftJoinOptions', 'onMissedRow'],
   },
   {
+    reason: 'A list can have finished jobs, whose statuses have results.',
+    edits: [['src/sdk/jobs/contract.ts', 'JobStatus<never,', 'JobStatus<unknown,']],
+  },
+  {
     reason: 'A consumer stops at a record that it cannot deliver.',
     edits: [['src/sdk/topics/schemas.test.ts', 'of orders was skipped', 'of orders cannot be delivered']],
+  },
+  {
+    reason: 'A queue has more calls, and a transaction takes only the queues of its own package.',
+    edits: [['src/sdk/jobs/contract.ts', 'queue: Jobs<Data, Result, Progress>', 'queue: never']],
   },
   {
     reason:

@@ -4,7 +4,6 @@ import type { CopiedJob } from '../../etcd/codec/index.ts'
 import type { JobService } from '../../etcd/job-service/index.ts'
 import type { TransactionOperation } from '../../etcd/mvcc/index.ts'
 import type { CommittedPage, CommittedRecord, Topic, TopicBroker } from '../../kafka/broker/index.ts'
-import type { PageCopier } from './page-copier.ts'
 
 /** The voter that the bridge runs on. */
 export interface BridgeNode {
@@ -27,6 +26,22 @@ export interface Source {
   readonly partition: number
 }
 
+/** The state of a partition after a page. */
+export interface Progress {
+  /** The records from `start` to `position` are copied, and can be deleted. Those up to `end` are left. */
+  readonly start: number
+  readonly position: number
+  readonly end: number
+}
+
+export interface Pages {
+  /**
+   * Copies the records behind the position, or as many as the quota allows. Errors: `disk-full` if it allows none; `topic-not-found`
+   * if the queue no longer has this topic; the reason of the signal; those of reads and proposals.
+   */
+  copy(source: Source, signal: AbortSignal, isOverQuota?: boolean): Promise<Progress>
+}
+
 /** Turns the records of one page into jobs, in their order. */
 export interface Translation {
   /** Returns undefined for a record that no longer counts. */
@@ -43,7 +58,7 @@ export interface OldQueues {
   topicsOf(queue: string): readonly Topic[]
   isMigrated(queue: string): boolean
   /** Copies all that the queue has now. It can be called again after any error. */
-  migrate(queue: string, pages: PageCopier, signal: AbortSignal): Promise<void>
+  migrate(queue: string, pages: Pages, signal: AbortSignal): Promise<void>
   /** Copies what programs of that release have changed since, apart from records. */
   follow(queue: string, signal: AbortSignal): Promise<void>
   /** Returns undefined unless the queue is such a one. */

@@ -17,9 +17,9 @@
  * Files in reading order: `contract`, `record-jobs` (the job of a record), `page-copier`, `partition-copier` with `attempts`,
  * `end-watch` (how the leader learns of new records), `job-bridge`. Format: docs/internals/formats/job-topics.md.
  */
-export type { BridgeNode, OldQueues, Source, Translation } from './contract.ts'
+export type { BridgeNode, OldQueues, Pages, Source, Translation } from './contract.ts'
 export { JobBridge } from './job-bridge.ts'
-export { emptyCopy, type PageCopier } from './page-copier.ts'
+export { emptyCopy } from './page-copier.ts'
 export {
   asDeadLetter,
   blankCopy,

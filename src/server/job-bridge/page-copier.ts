@@ -3,7 +3,7 @@ import { QuorateError } from '../../base/util/index.ts'
 import { type CopiedJob, type CopiedJobs, jobState, type TopicPosition } from '../../etcd/codec/index.ts'
 import { blankJob, growthOfJob } from '../../etcd/jobs/index.ts'
 import type { CommittedPage } from '../../kafka/broker/index.ts'
-import type { BridgeNode, OldQueues, Source, Translation } from './contract.ts'
+import type { BridgeNode, OldQueues, Pages, Progress, Source, Translation } from './contract.ts'
 import { jobOfRecord, sizeOfCopy } from './record-jobs.ts'
 
 const timeoutMs = 3_000
@@ -12,21 +12,13 @@ const pagesMax = 8
 /** An entry ends with the job that reaches this size. */
 const entryBytesMax = 1024 * 1024
 
-/** The state of a partition after a page. */
-export interface Progress {
-  /** The records from `start` to `position` are copied, and can be deleted. Those up to `end` are left. */
-  readonly start: number
-  readonly position: number
-  readonly end: number
-}
-
 /** Returns a copy that changes nothing. */
 export function emptyCopy(queue: string): CopiedJobs {
   return { queue, jobs: [], positions: [], settings: undefined, schedules: [], endsMigration: false }
 }
 
 /** Copies the records of any partition, a page at a time. It keeps nothing between two pages. */
-export class PageCopier {
+export class PageCopier implements Pages {
   readonly #node: BridgeNode
   readonly #old: OldQueues
   readonly #pages = new Semaphore(pagesMax)
@@ -36,10 +28,6 @@ export class PageCopier {
     this.#old = old
   }
 
-  /**
-   * Copies the records behind the position, or as many as the quota allows. Errors: `disk-full` if it allows none; `topic-not-found`
-   * if the queue no longer has this topic; the reason of the signal; those of reads and proposals.
-   */
   copy(source: Source, signal: AbortSignal, isOverQuota = false): Promise<Progress> {
     return this.#pages.run(async () => {
       const { jobs, broker, quotaBytes } = this.#node

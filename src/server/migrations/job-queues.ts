@@ -13,7 +13,7 @@ import {
   emptyCopy,
   headerOf,
   type OldQueues,
-  type PageCopier,
+  type Pages,
   type Source,
   sizeOfCopy,
   type Translation,
@@ -170,7 +170,7 @@ export class JobQueueMigration implements OldQueues {
 
   // ---- the leader -----------------------------------------------------------------------------------------
 
-  async migrate(queue: string, pages: PageCopier, signal: AbortSignal): Promise<void> {
+  async migrate(queue: string, pages: Pages, signal: AbortSignal): Promise<void> {
     const { broker, core, logger } = this.#node
     if (this.topicsOf(queue).length === 0 || this.isMigrated(queue)) return
     const hasBegun = core.jobs.positions(queue).length > 0
