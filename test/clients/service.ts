@@ -131,7 +131,7 @@ async function checkBooks(client: Client, { orders, firstMs }: Expected): Promis
     assert.deepEqual(await tasks.counts(), { pending: 0, delayed: 1, dead: 0 }),
   )
   for (const id of orders) assert.equal((await tasks.get(id))?.state, 'finished', id)
-  assert.equal((await tasks.get('next-year'))?.state, 'waiting')
+  assert.equal((await tasks.get('next-year'))?.state, 'delayed')
 
   const entries = collect<Task>(client, 'shop-entries')
   const booked = await client.follow('shop/entries/')
