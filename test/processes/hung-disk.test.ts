@@ -47,7 +47,7 @@ test('a node whose threads all wait for the disk says so in its metrics, to doct
   await once(socket, 'secureConnect', { signal: AbortSignal.timeout(10_000) })
 })
 
-test('a single node whose threads all wait for the disk serves its metrics without the overdue jobs', async (t) => {
+test('a single node whose threads all wait for the disk serves the metrics of its jobs', async (t) => {
   if (isLeftOut(t)) return
   const node = (await planCluster(t, 1, smallFiles)).node(0)
   await serveAllProtocols(node)
@@ -56,7 +56,6 @@ test('a single node whose threads all wait for the disk serves its metrics witho
   const client = connect(node.endpoint)
   for (let i = 0; i < 20; i++) await client.jobs('mails').add('x'.repeat(200_000), { delayMs: hourMs })
   await client.close()
-  // Snapshots have moved the first jobs to files, and the restart removes them from memory.
   await node.end('SIGTERM')
   await node.startReady()
   await eventually('a leader of the queue', async () => {
@@ -67,7 +66,6 @@ test('a single node whose threads all wait for the disk serves its metrics witho
 
   const { text } = await node.http('/metrics')
   assert.match(text, /^quorate_jobs_delayed\{queue="mails"\} 20$/m)
-  assert.doesNotMatch(text, /^quorate_jobs_overdue\{/m)
 })
 
 /** Resolves with the port. The node checks the files of its certificate for a renewal. */

@@ -15,7 +15,8 @@ import { RemoteCall, type RemoteCallOptions } from './remote-call.ts'
 import { VoterCheck } from './voter-check.ts'
 
 /** Unary methods that may run twice. */
-const readPaths = /\/(?:Range|MemberList|Status|LeaseTimeToLive|LeaseLeases|Authenticate|View|Leader|Get|List|Inspect|Children|Describe)$/
+const readPaths =
+  /\/(?:Range|MemberList|Status|LeaseTimeToLive|LeaseLeases|Authenticate|View|Leader|Get|List|Inspect|Children|Describe)$/
 /** Each has up to two RPCs pending, and the node needs some for itself. */
 const callsMax = 4_096
 

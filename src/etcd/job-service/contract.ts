@@ -6,7 +6,10 @@ import type { Applied, ConsistentCoreReads, SessionStamp, TransactionOperation }
 
 /** The node that the service runs on. */
 export interface JobNode {
-  readonly group: Pick<Group<Applied>, 'propose' | 'readBarrier' | 'waitApplied' | 'isSettledLeader' | 'isUpToDate'>
+  readonly group: Pick<
+    Group<Applied>,
+    'propose' | 'readBarrier' | 'waitApplied' | 'isSettledLeader' | 'isUpToDate'
+  >
   readonly core: ConsistentCoreReads
   readonly time: Time
   readonly logger: Logger

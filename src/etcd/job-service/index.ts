@@ -1,7 +1,7 @@
 /**
- * job-service: the job queues of one voter, for its clients. It checks a request, proposes it to the state machine of `etcd/jobs` or
- * reads that, and tells workers and waiters what the log has decided. It holds no rule about jobs, and no state that a client could
- * not get again from another node.
+ * job-service: the job queues of one voter, for its clients. It checks a request, proposes it to the state machine of `etcd/jobs`
+ * or reads that, and tells workers and waiters what the log has decided. It holds no rule about jobs, and no state that a client
+ * could not get again from another node.
  *
  * Invariants
  * 1. A request that is invalid in every state never changes one, and neither does one without a permission.

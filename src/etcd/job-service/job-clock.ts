@@ -49,10 +49,13 @@ export class JobClock {
         const { sleeping } = await this.#log.read(({ dueMs, scheduleDueMs }) => ({
           sleeping: this.#sleepUntil(Math.min(dueMs, scheduleDueMs)),
         }))
-        await (sleeping ?? (group.isSettledLeader ? this.#proposeDueWork() : sleep(time, leaderPollMs, signal)))
+        await (sleeping ??
+          (group.isSettledLeader ? this.#proposeDueWork() : sleep(time, leaderPollMs, signal)))
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        logger.log(error.code === 'invalid-argument' ? 'warn' : 'debug', 'job-work-delayed', { cause: messageOf(error) })
+        logger.log(error.code === 'invalid-argument' ? 'warn' : 'debug', 'job-work-delayed', {
+          cause: messageOf(error),
+        })
         await sleep(time, retryMs, signal)
       }
     }
@@ -75,9 +78,12 @@ export class JobClock {
       isDue: jobs.dueMs <= nowMs,
       schedules: jobs.dueSchedules(nowMs).take(schedulesMax).toArray(),
     }))
-    const proposals = schedules.map((row) => this.#log.propose(nodeItself, () => ({ task: occurrencesOf(row, nowMs) })))
+    const proposals = schedules.map((row) =>
+      this.#log.propose(nodeItself, () => ({ task: occurrencesOf(row, nowMs) })),
+    )
     if (isDue) proposals.push(this.#log.propose(nodeItself, () => ({})))
-    for (const result of await Promise.allSettled(proposals)) if (result.status === 'rejected') throw result.reason
+    for (const result of await Promise.allSettled(proposals))
+      if (result.status === 'rejected') throw result.reason
   }
 }
 

@@ -50,7 +50,8 @@ export class JobLog {
       }
       if (result.kind !== 'refused')
         throw new QuorateError('request-number-too-old', 'the response to this request is no longer known')
-      if (result.code !== 'access-changed' || attempt === attemptsMax) throw new QuorateError(result.code, result.detail)
+      if (result.code !== 'access-changed' || attempt === attemptsMax)
+        throw new QuorateError(result.code, result.detail)
       guard?.delay()
     }
   }

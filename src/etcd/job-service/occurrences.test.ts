@@ -55,8 +55,15 @@ test('an expression for every hour keeps its distance through both changes', () 
 
 test('names work in any letter case, and an interval counts from 1970', () => {
   for (const cron of ['0 9 * jan-DEC Mon', '0  9 * * 1', '0 0 9 * * 1'])
-    assert.deepEqual(after({ cron, timeZone: 'europe/berlin', everyMs: 0 }, '01-01T00:00', 1), ['01-05T08:00'], cron)
-  assert.deepEqual(after({ cron: '', timeZone: '', everyMs: 900_000 }, '01-01T00:15', 2), ['01-01T00:30', '01-01T00:45'])
+    assert.deepEqual(
+      after({ cron, timeZone: 'europe/berlin', everyMs: 0 }, '01-01T00:00', 1),
+      ['01-05T08:00'],
+      cron,
+    )
+  assert.deepEqual(after({ cron: '', timeZone: '', everyMs: 900_000 }, '01-01T00:15', 2), [
+    '01-01T00:30',
+    '01-01T00:45',
+  ])
 })
 
 test('a bad expression or time zone is refused with its name', () => {
@@ -73,7 +80,12 @@ test('a bad expression or time zone is refused with its name', () => {
 
 test('missed occurrences come in batches, or only the last one does', () => {
   const due = (missed: 'last' | 'all', nowMs: number): number[] =>
-    dueOccurrences(calendarOf({ cron: '', timeZone: '', everyMs: 100 }), { firstMs: 200, nowMs, missed, countMax: 3 })
+    dueOccurrences(calendarOf({ cron: '', timeZone: '', everyMs: 100 }), {
+      firstMs: 200,
+      nowMs,
+      missed,
+      countMax: 3,
+    })
   assert.deepEqual(
     [due('all', 200), due('all', 399.5), due('all', 9_000)],
     [[200], [200, 300], [200, 300, 400]],

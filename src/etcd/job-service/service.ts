@@ -1,12 +1,40 @@
 import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
-  type CopiedJobs, type DescribeQueuesRequest, type DescribeQueuesResponse, type GetJobRequest, type GetJobResponse,
-  type InspectJobRequest, type InspectJobResponse, type JobChildrenRequest, type JobChildrenResponse, type JobError,
-  type JobOperation, type JobResult, jobState, type ListJobsRequest, type ListJobsResponse, type PutSchedule, type QueueInfo,
-  type RestoreCommand, type RestoreQueueResponse, type RetryRules, type WatchJobsResponse, type WorkRequest, type WorkResponse,
+  type CopiedJobs,
+  type DescribeQueuesRequest,
+  type DescribeQueuesResponse,
+  type GetJobRequest,
+  type GetJobResponse,
+  type InspectJobRequest,
+  type InspectJobResponse,
+  type JobChildrenRequest,
+  type JobChildrenResponse,
+  type JobError,
+  type JobOperation,
+  type JobResult,
+  jobState,
+  type ListJobsRequest,
+  type ListJobsResponse,
+  type PutSchedule,
+  type QueueInfo,
+  type RestoreCommand,
+  type RestoreQueueResponse,
+  type RetryRules,
+  type WatchJobsResponse,
+  type WorkRequest,
+  type WorkResponse,
 } from '../codec/index.ts'
 import {
-  type JobEvents, jobLimits, type JobReads, queueOf, validateOperation, validateQueueName, validateRestore, validateTransaction, validateWork, within,
+  type JobEvents,
+  type JobReads,
+  jobLimits,
+  queueOf,
+  validateOperation,
+  validateQueueName,
+  validateRestore,
+  validateTransaction,
+  validateWork,
+  within,
 } from '../jobs/index.ts'
 import type { TransactionOperation } from '../mvcc/index.ts'
 import type { Feed, JobCaller, JobKeys, JobNode, JobTopics, JobWriteOptions, Sink } from './contract.ts'
@@ -20,7 +48,12 @@ import { WorkFeed } from './work-feed.ts'
 const streamsMax = 10_000
 const queuesPerSlice = 64
 /** For a worker that names no rules of its own. */
-const defaultRetries: RetryRules = { attempts: 5, backoffMs: 1_000, backoffMsMax: 3_600_000, interruptions: 6 }
+const defaultRetries: RetryRules = {
+  attempts: 5,
+  backoffMs: 1_000,
+  backoffMsMax: 3_600_000,
+  interruptions: 6,
+}
 
 /** The job queues of one voter, for all of its clients: those of gRPC, the program that embeds it, and the web console. */
 export class JobService {
@@ -56,7 +89,8 @@ export class JobService {
 
   #changed(events: JobEvents | undefined): void {
     if (events === undefined)
-      for (const feed of this.#feeds) feed.fail(new QuorateError('leader-changed', 'a snapshot has replaced the jobs'))
+      for (const feed of this.#feeds)
+        feed.fail(new QuorateError('leader-changed', 'a snapshot has replaced the jobs'))
     else {
       for (const [worker, each] of events.workers) this.#workFeeds.get(worker)?.changed(each)
       this.#watched.changed(events.jobs, this.#node.core.jobs, this.#node.time.wallMs())
@@ -73,16 +107,28 @@ export class JobService {
   // ---- writes ---------------------------------------------------------------------------------------------
 
   /**
-   * Resolves with a result for each operation, which may be an error. A transaction has none if its compares or expectations do not
-   * hold, and only one if it is refused. Errors: those of a proposal and of the session.
+   * Resolves with a result for each operation, which may be an error. A transaction has none if its compares or expectations do
+   * not hold, and only one if it is refused. Errors: those of a proposal and of the session.
    */
-  async write(caller: JobCaller, operations: readonly JobOperation[], options: JobWriteOptions = {}): Promise<readonly JobResult[]> {
+  async write(
+    caller: JobCaller,
+    operations: readonly JobOperation[],
+    options: JobWriteOptions = {},
+  ): Promise<readonly JobResult[]> {
     const { transaction, records = [], session } = options
-    const count = operations.reduce((sum, each) => sum + (each.kind === 'children' ? each.children.jobs.length : 1), 0)
+    const count = operations.reduce(
+      (sum, each) => sum + (each.kind === 'children' ? each.children.jobs.length : 1),
+      0,
+    )
     if (count > jobLimits.operations || operations.length > jobLimits.operations)
-      throw new QuorateError('too-many-operations', `${count} operations on jobs, the limit is ${jobLimits.operations}`)
+      throw new QuorateError(
+        'too-many-operations',
+        `${count} operations on jobs, the limit is ${jobLimits.operations}`,
+      )
     if (operations.length === 0) throw new QuorateError('invalid-argument', 'the request has no operation')
-    const names = operations.flatMap((each) => (each.kind === 'children' ? [queueOf(each), each.children.queue] : queueOf(each)))
+    const names = operations.flatMap((each) =>
+      each.kind === 'children' ? [queueOf(each), each.children.queue] : queueOf(each),
+    )
     const migrated = this.#migrated(caller, new Set(names))
     if (migrated !== undefined) await migrated
     const prepare = (): Prepared => {
@@ -100,7 +146,8 @@ export class JobService {
     const decide = (additions: JobKeys['additions'], timeoutMs: number): Promise<Decision> =>
       this.#log.propose({ ...caller, timeoutMs }, () => ({ ...prepare(), keys: { transaction, additions } }))
     if (records.length === 0) return (await decide([], caller.timeoutMs)).results
-    if (session !== undefined) throw new QuorateError('invalid-argument', 'a transaction with records takes no session')
+    if (session !== undefined)
+      throw new QuorateError('invalid-argument', 'a transaction with records takes no session')
     // The outbox must not tell a client without permission which topics exist.
     prepare()
     return (await this.#topics.transact(records, caller.timeoutMs, decide)).decision.results
@@ -113,7 +160,16 @@ export class JobService {
       try {
         return this.#checked(operation, checks, false)
       } catch (error) {
-        if (!isQuorateError(error, 'invalid-argument', 'request-too-large', 'permission-denied', 'topic-not-found')) throw error
+        if (
+          !isQuorateError(
+            error,
+            'invalid-argument',
+            'request-too-large',
+            'permission-denied',
+            'topic-not-found',
+          )
+        )
+          throw error
         refusals.push({ code: error.code, message: error.message })
         return { kind: 'none' }
       }
@@ -125,11 +181,13 @@ export class JobService {
   #checked(operation: JobOperation, checks: Checks | undefined, isInTransaction: boolean): JobOperation {
     validateOperation(operation, isInTransaction)
     checks?.operation(operation)
-    if (operation.kind === 'schedule') return { kind: 'schedule', schedule: this.#withNext(operation.schedule) }
+    if (operation.kind === 'schedule')
+      return { kind: 'schedule', schedule: this.#withNext(operation.schedule) }
     if (operation.kind !== 'bridge') return operation
     const { queue } = operation.bridge
     const topicId = this.#topics.idOf(topicOfQueue(queue))
-    if (topicId === undefined) throw new QuorateError('topic-not-found', `there is no topic ${topicOfQueue(queue)}`)
+    if (topicId === undefined)
+      throw new QuorateError('topic-not-found', `there is no topic ${topicOfQueue(queue)}`)
     return { kind: 'bridge', bridge: { queue, topicId } }
   }
 
@@ -137,7 +195,8 @@ export class JobService {
     const schedule = { ...(given as NonNullable<typeof given>), lastMs: 0 }
     if (schedule.cron !== '') schedule.timeZone ||= 'UTC'
     const nextMs = calendarOf(schedule)(this.#node.time.wallMs())
-    if (nextMs === undefined) throw new QuorateError('invalid-argument', 'schedule: cron matches no time in the future')
+    if (nextMs === undefined)
+      throw new QuorateError('invalid-argument', 'schedule: cron matches no time in the future')
     return { queue, schedule: { ...schedule, nextMs } }
   }
 
@@ -145,7 +204,10 @@ export class JobService {
    * For the node itself: adds jobs with their states, and changes keys with them. Resolves with false if the positions or the
    * compares do not hold. With `isOverQuota`, only a shortage refuses it. Errors: `disk-full`, and those of a proposal.
    */
-  async copy(copy: CopiedJobs, options: { transaction?: TransactionOperation | undefined; isOverQuota?: boolean } = {}): Promise<boolean> {
+  async copy(
+    copy: CopiedJobs,
+    options: { transaction?: TransactionOperation | undefined; isOverQuota?: boolean } = {},
+  ): Promise<boolean> {
     const { transaction, isOverQuota = false } = options
     const { results } = await this.#log.propose(nodeItself, () => ({
       task: { kind: 'copy', copy },
@@ -161,8 +223,14 @@ export class JobService {
     for (const entry of step.entries) if (entry.kind === 'schedule') calendarOf(entry.schedule)
     await this.#migrated(caller, [step.queue])
     if (step.source === '') await this.#log.catchUp(caller)
-    else orThrow((await this.#log.propose(caller, () => ({ task: { kind: 'restore', restore: step } }))).results[0])
-    return await this.#log.read((jobs) => ({ ...jobs.restoreProgress(step.queue), quotaBytes: this.#node.quotaBytes }))
+    else
+      orThrow(
+        (await this.#log.propose(caller, () => ({ task: { kind: 'restore', restore: step } }))).results[0],
+      )
+    return await this.#log.read((jobs) => ({
+      ...jobs.restoreProgress(step.queue),
+      quotaBytes: this.#node.quotaBytes,
+    }))
   }
 
   // ---- streams --------------------------------------------------------------------------------------------
@@ -184,7 +252,13 @@ export class JobService {
       checks?.lease(request.worker)
       checkedVersion = this.#permissions.version
     }
-    const feed = new WorkFeed({ log: this.#log, request, sink, checkPermission, ended: () => this.#detach(feed, request) })
+    const feed = new WorkFeed({
+      log: this.#log,
+      request,
+      sink,
+      checkPermission,
+      ended: () => this.#detach(feed, request),
+    })
     const attach = async (): Promise<void> => {
       validateWork(request)
       await this.#migrated(caller, [request.queue])
@@ -226,7 +300,10 @@ export class JobService {
       return (queue) => checks?.use('status', queue)
     }
     const options = { log: this.#log, time: this.#node.time, sink, prepare, permissions }
-    const feed: StatusFeed = new StatusFeed({ ...options, ended: () => this.#feeds.delete(feed) }, this.#watched)
+    const feed: StatusFeed = new StatusFeed(
+      { ...options, ended: () => this.#feeds.delete(feed) },
+      this.#watched,
+    )
     this.#open(feed, async () => undefined)
     return feed
   }
@@ -235,7 +312,8 @@ export class JobService {
   #open(feed: WorkFeed | StatusFeed, begin: () => Promise<void>): void {
     const open = async (): Promise<void> => {
       if (this.#isStopped) throw new QuorateError('stopped', 'the node stops')
-      if (this.#feeds.size >= streamsMax) throw new QuorateError('overloaded', `${streamsMax} streams of jobs are open`)
+      if (this.#feeds.size >= streamsMax)
+        throw new QuorateError('overloaded', `${streamsMax} streams of jobs are open`)
       this.#feeds.add(feed)
       await begin()
     }
@@ -245,7 +323,9 @@ export class JobService {
   // ---- reads, which are linearizable ----------------------------------------------------------------------
 
   get(caller: JobCaller, request: GetJobRequest): Promise<GetJobResponse> {
-    return this.#read(caller, 'status', request.queue, (jobs, nowMs) => ({ status: jobs.status(request, nowMs) }))
+    return this.#read(caller, 'status', request.queue, (jobs, nowMs) => ({
+      status: jobs.status(request, nowMs),
+    }))
   }
 
   async list(caller: JobCaller, request: ListJobsRequest): Promise<ListJobsResponse> {
@@ -253,7 +333,9 @@ export class JobService {
     within('limit', request.limit, 0, jobLimits.listed)
     within('dataBytesMax', request.dataBytesMax ?? 0, 0)
     const limit = request.limit || 100
-    return await this.#read(caller, 'data', request.queue, (jobs, nowMs) => jobs.list({ ...request, limit }, nowMs))
+    return await this.#read(caller, 'data', request.queue, (jobs, nowMs) =>
+      jobs.list({ ...request, limit }, nowMs),
+    )
   }
 
   inspect(caller: JobCaller, request: InspectJobRequest): Promise<InspectJobResponse> {
@@ -265,7 +347,9 @@ export class JobService {
     within('first', request.first, 0)
     within('limit', request.limit, 0, jobLimits.listed)
     const limit = request.limit || jobLimits.listed
-    return await this.#read(caller, 'data', request.queue, (jobs) => ({ children: jobs.children({ ...request, limit }) }))
+    return await this.#read(caller, 'data', request.queue, (jobs) => ({
+      children: jobs.children({ ...request, limit }),
+    }))
   }
 
   /** Without a name, it describes all queues that the client may see, in the order of their names. */
@@ -278,7 +362,11 @@ export class JobService {
       const use = request.keysMax > 0 ? 'data' : request.withSettings ? 'status' : 'count'
       return await this.#read(caller, use, request.queue, (jobs, nowMs) => {
         const queue = jobs.queue(request.queue)
-        return { queues: queue ? [jobs.describe(queue, request, nowMs)] : [], usedBytes: jobs.usedBytes, quotaBytes }
+        return {
+          queues: queue ? [jobs.describe(queue, request, nowMs)] : [],
+          usedBytes: jobs.usedBytes,
+          quotaBytes,
+        }
       })
     }
     await this.#log.catchUp(caller)
@@ -303,7 +391,12 @@ export class JobService {
     return this.#log.read(read)
   }
 
-  async #read<Result>(caller: JobCaller, use: Use, queue: string, read: (jobs: JobReads, nowMs: number) => Result): Promise<Result> {
+  async #read<Result>(
+    caller: JobCaller,
+    use: Use,
+    queue: string,
+    read: (jobs: JobReads, nowMs: number) => Result,
+  ): Promise<Result> {
     validateQueueName(queue)
     await this.#migrated(caller, [queue])
     await this.#log.catchUp(caller)
@@ -316,13 +409,19 @@ export class JobService {
 
 /** The response has no results for keys, so the transaction must not ask for any. */
 function validateKeys({ success, failure }: TransactionOperation): void {
-  const isBlind = success.every((each) => (each.kind === 'put' || each.kind === 'deleteRange') && !each.previous)
+  const isBlind = success.every(
+    (each) => (each.kind === 'put' || each.kind === 'deleteRange') && !each.previous,
+  )
   if (!isBlind || failure.length > 0)
-    throw new QuorateError('invalid-argument', 'a transaction with jobs can only put and delete keys, and has no failure')
+    throw new QuorateError(
+      'invalid-argument',
+      'a transaction with jobs can only put and delete keys, and has no failure',
+    )
 }
 
 /** Throws the error of a result. */
 export function orThrow<Result extends Pick<JobResult, 'error'> | undefined>(result: Result): Result {
-  if (result?.error !== undefined) throw new QuorateError(result.error.code as ErrorCode, result.error.message)
+  if (result?.error !== undefined)
+    throw new QuorateError(result.error.code as ErrorCode, result.error.message)
   return result
 }

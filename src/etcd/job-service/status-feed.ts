@@ -1,7 +1,15 @@
 import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { type JobChange, type JobName, type JobStatus, type JobWatch, jobState, type WatchJobsRequest, type WatchJobsResponse } from '../codec/index.ts'
-import { jobLimits, type JobReads } from '../jobs/index.ts'
+import {
+  type JobChange,
+  type JobName,
+  type JobStatus,
+  type JobWatch,
+  jobState,
+  type WatchJobsRequest,
+  type WatchJobsResponse,
+} from '../codec/index.ts'
+import { type JobReads, jobLimits } from '../jobs/index.ts'
 import type { Feed, Sink } from './contract.ts'
 import type { JobLog } from './job-log.ts'
 
@@ -12,9 +20,11 @@ const response = { bytesMax: 1024 * 1024, countMax: 1_000 } as const
 const unreadBytesMax = 64 * 1024 * 1024
 
 const keyOf = ({ queue, id }: JobName): string => `${queue} ${id}`
-const isLast = (status: JobStatus | undefined): boolean => status === undefined || status.state >= jobState.finished
+const isLast = (status: JobStatus | undefined): boolean =>
+  status === undefined || status.state >= jobState.finished
 const sizeOf = ({ status }: JobChange): number =>
-  256 + (status === undefined ? 0 : (status.result?.length ?? 0) + status.progress.length + status.error.length)
+  256 +
+  (status === undefined ? 0 : (status.result?.length ?? 0) + status.progress.length + status.error.length)
 
 export interface StatusFeedOptions {
   readonly log: JobLog
@@ -51,8 +61,8 @@ export class WatchedJobs {
 }
 
 /**
- * One stream for all jobs that a client waits for. It sends the status of a job when the client names it, and after changes. A slow
- * client gets only the newest one. The last is that of a job which is over or missing.
+ * One stream for all jobs that a client waits for. It sends the status of a job when the client names it, and after changes. A
+ * slow client gets only the newest one. The last is that of a job which is over or missing.
  */
 export class StatusFeed implements Feed {
   readonly #options: StatusFeedOptions
@@ -114,13 +124,15 @@ export class StatusFeed implements Feed {
   }
 
   #watch({ watchId, queue, id }: JobWatch): void {
-    if (queue.length + id.length > 4 * jobLimits.textLength) throw new QuorateError('invalid-argument', 'no job has so long a name')
+    if (queue.length + id.length > 4 * jobLimits.textLength)
+      throw new QuorateError('invalid-argument', 'no job has so long a name')
     this.#drop(this.#watched.get(watchId))
     const watch: Watch = { watchId, queue, id, feed: this, last: undefined }
     this.#watched.set(watchId, watch)
     if (this.#all.count >= watchedMax.ofNode || this.#watched.size > watchedMax.ofStream) {
       const message = `a client can wait for ${watchedMax.ofStream} jobs, and all clients of a node for ${watchedMax.ofNode}`
-      return this.changed(watch, undefined, { code: 'overloaded', message })
+      this.changed(watch, undefined, { code: 'overloaded', message })
+      return
     }
     const watches = this.#all.watches.get(keyOf(watch)) ?? new Set()
     this.#all.watches.set(keyOf(watch), watches.add(watch))
@@ -148,7 +160,9 @@ export class StatusFeed implements Feed {
   #schedule(wait: Promise<void> = Promise.resolve()): void {
     if (this.#isScheduled || this.#isBlocked || this.#unsent.size === 0) return
     this.#isScheduled = true
-    wait.then(() => this.#options.log.read((jobs) => this.#send(jobs))).catch((error: unknown) => this.fail(error))
+    wait
+      .then(() => this.#options.log.read((jobs) => this.#send(jobs)))
+      .catch((error: unknown) => this.fail(error))
   }
 
   #send(jobs: JobReads): void {
@@ -161,7 +175,10 @@ export class StatusFeed implements Feed {
     for (const watch of this.#unsent) {
       if (changes.length === response.countMax || bytes > response.bytesMax) break
       const { watchId, queue, last } = watch
-      const change = shown(last ?? { watchId, status: jobs.status(watch, time.wallMs()), error: undefined }, () => check(queue))
+      const change = shown(
+        last ?? { watchId, status: jobs.status(watch, time.wallMs()), error: undefined },
+        () => check(queue),
+      )
       this.#unsent.delete(watch)
       if (isLast(change.status)) this.#drop(watch)
       changes.push(change)

@@ -55,7 +55,8 @@ function saveQueue(state: JobState, queue: Queue, startMs: number): void {
     first(ofQueue.wakes),
     Math.ceil(expiryMs / expiryEveryMs) * expiryEveryMs,
   )
-  const occurrenceMs = queue.isPaused || first(ofQueue.workers) === neverMs ? neverMs : first(ofQueue.schedules)
+  const occurrenceMs =
+    queue.isPaused || first(ofQueue.workers) === neverMs ? neverMs : first(ofQueue.schedules)
   queue.dueMs = dueMs < neverMs ? dueMs : 0
   queue.scheduleDueMs = occurrenceMs < neverMs ? occurrenceMs : 0
   if (queue.isObliterated && isEmpty(state, queue)) {

@@ -1,8 +1,13 @@
-// Jobs that come from elsewhere with a state of their own: from the topic of a queue, from a release that kept its jobs in topics,
-// or from a backup.
+// Jobs that come from elsewhere with a state of their own: from the topic of a queue, from a release that kept its jobs in
+// topics, or from a backup.
 import { present } from '../../base/util/index.ts'
 import {
-  type CopiedJob, type CopiedJobs, decodePositionsRow, encodePositionsRow, jobState, type TopicPosition,
+  type CopiedJob,
+  type CopiedJobs,
+  decodePositionsRow,
+  encodePositionsRow,
+  jobState,
+  type TopicPosition,
 } from '../codec/index.ts'
 import { createJob, removeJob, setDue, tidyJob } from './life.ts'
 import { changeJob } from './lines.ts'
@@ -21,20 +26,28 @@ const isSamePartition = (one: TopicPosition, other: TopicPosition): boolean =>
 /** Whether nobody else has copied these records, so that each becomes one job. */
 export function continuesPositions(state: JobState, { queue, positions }: CopiedJobs): boolean {
   const stored = positionsOf(state, state.queueNamed(queue))
-  return positions.every((one) => one.expected === (stored.find((old) => isSamePartition(old, one))?.offset ?? 0))
+  return positions.every(
+    (one) => one.expected === (stored.find((old) => isSamePartition(old, one))?.offset ?? 0),
+  )
 }
 
 /** The offset 0 needs no position, so it removes one. */
 export function movePositions(state: JobState, queue: Queue, moved: readonly TopicPosition[]): void {
   if (moved.length === 0) return
   const others = positionsOf(state, queue).filter((old) => !moved.some((one) => isSamePartition(old, one)))
-  const positions = [...others, ...moved.filter(({ offset }) => offset > 0).map((one) => ({ ...one, expected: 0 }))]
+  const positions = [
+    ...others,
+    ...moved.filter(({ offset }) => offset > 0).map((one) => ({ ...one, expected: 0 })),
+  ]
   state.rows.set(partKey(queue.number, parts.positions), encodePositionsRow({ positions }))
 }
 
 /** A job with an id of its own is left out while that id is in use. Any other is added, and cannot be found by that id. */
 export function copyJob(state: JobState, queue: Queue, copied: CopiedJob): void {
-  const [given, status] = [present(copied.job, 'a copy has a job'), present(copied.status, 'a copy has a status')]
+  const [given, status] = [
+    present(copied.job, 'a copy has a job'),
+    present(copied.status, 'a copy has a status'),
+  ]
   const old = state.jobWithId(queue, given.id)
   const isTaken = old?.state !== jobState.cancelled && unlessExpired(old, state.nowMs) !== undefined
   if (isTaken && copied.hasOwnId) return
@@ -46,15 +59,12 @@ export function copyJob(state: JobState, queue: Queue, copied: CopiedJob): void 
   job.scheduledMs = copied.scheduledMs
   if (status.error !== '') noteFailure(state, job, status.error, copied.stack)
   if (status.progress !== '') changeNotes(state, job, { progress: status.progress })
-  if (!isOver(status))
-    return changeJob(state, job, () => {
-      setDue(state, job, status.dueMs || state.nowMs)
-      job.timeMs = status.timeMs || state.nowMs
-    })
   changeJob(state, job, () => {
-    job.state = status.state
+    if (isOver(status)) {
+      job.state = status.state
+      job.result = status.result
+    } else setDue(state, job, status.dueMs || state.nowMs)
     job.timeMs = status.timeMs || state.nowMs
-    job.result = status.result
   })
   tidyJob(state, job)
 }

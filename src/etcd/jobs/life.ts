@@ -1,8 +1,16 @@
 // The life of a job, from its add to its removal. Runs are in runs.ts.
 import { emptyBytes, present } from '../../base/util/index.ts'
 import {
-  decodeChildRow, decodeJobRow, decodeNextRow, decodeStepRow, encodeChildRow, encodeDataRow, encodeNextRow, encodeStepRow,
-  jobState, type NewJob,
+  decodeChildRow,
+  decodeJobRow,
+  decodeNextRow,
+  decodeStepRow,
+  encodeChildRow,
+  encodeDataRow,
+  encodeNextRow,
+  encodeStepRow,
+  jobState,
+  type NewJob,
 } from '../codec/index.ts'
 import { changeJob } from './lines.ts'
 import { notesOf } from './notes.ts'
@@ -91,7 +99,11 @@ export function cancelJob(state: JobState, job: Job): boolean {
   if (job.childCount > 0) beginChore(job, chores.cancelChildren)
   conclude(state, job, jobState.cancelled)
   if (job.lock !== 0) {
-    const run = { queue: state.queues.get(job.queue).name, worker: state.workers.get(job.worker).lease, lock: job.lock }
+    const run = {
+      queue: state.queues.get(job.queue).name,
+      worker: state.workers.get(job.worker).lease,
+      lock: job.lock,
+    }
     state.eventsOf(job.worker).cancelled.push(run)
   }
   tidyJob(state, job)
@@ -107,11 +119,15 @@ export function tidyJob(state: JobState, job: Job): void {
     removeJob(state, job)
     enqueue(state, createJob(state, state.touch(job.queue), next.job as NewJob), next.dueMs)
   } else if (job.state === jobState.finished || job.state === jobState.cancelled) {
-    if (job.keepMs === 0 || job.isUnlisted) return removeJob(state, job)
-    const key = partKey(job.number, parts.data)
-    const data = state.rows.table.get(key)
-    if (data !== undefined && data.length > keptDataBytesMax) state.rows.write(key, undefined, data)
+    if (job.keepMs === 0 || job.isUnlisted) removeJob(state, job)
+    else dropLargeData(state, job)
   }
+}
+
+function dropLargeData({ rows }: JobState, job: Job): void {
+  const key = partKey(job.number, parts.data)
+  const data = rows.table.get(key)
+  if (data !== undefined && data.length > keptDataBytesMax) rows.write(key, undefined, data)
 }
 
 function takeNext({ rows }: JobState, job: Job): ReturnType<typeof decodeNextRow> | undefined {

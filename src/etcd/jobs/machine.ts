@@ -3,7 +3,15 @@ import type { JobError, JobResult, JobsCommand, JobTask } from '../codec/index.t
 import { settle } from './background.ts'
 import { continuesPositions, copyJob, movePositions } from './copies.ts'
 import {
-  checkOperation, checkQueueCount, checkWhole, configure, growthOf, growthOfJob, isExpected, performOperation, unchanged,
+  checkOperation,
+  checkQueueCount,
+  checkWhole,
+  configure,
+  growthOf,
+  growthOfJob,
+  isExpected,
+  performOperation,
+  unchanged,
 } from './operations.ts'
 import { JobReads } from './reads.ts'
 import { refusal } from './refusal.ts'
@@ -77,7 +85,7 @@ export class JobMachine {
     const state = this.#state
     state.clear()
     const end = Uint8Array.of(rowKinds.part)
-    for (let first: Uint8Array | undefined = Uint8Array.of(rowKinds.head); first !== undefined; ) {
+    for (let first: Uint8Array | undefined = Uint8Array.of(rowKinds.head); first !== undefined;) {
       const range = { first, end }
       let left = rowsPerSlice
       first = undefined
@@ -152,12 +160,16 @@ export class JobMachine {
     }
     if (task?.kind !== 'copy') return undefined
     const bytes = task.copy.jobs.reduce((sum, { job }) => sum + growthOfJob(job), 0)
-    return checkWhole(state.queueNamed(task.copy.queue)) ?? checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
+    return (
+      checkWhole(state.queueNamed(task.copy.queue)) ??
+      checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
+    )
   }
 
   *#performTask(task: JobTask): Steps<JobResult> {
     const state = this.#state
-    if (task.kind === 'attach') return { ...unchanged, changed: true, count: attachWorker(state, task.attach) }
+    if (task.kind === 'attach')
+      return { ...unchanged, changed: true, count: attachWorker(state, task.attach) }
     if (task.kind === 'restore') yield* restoreQueue(state, task.restore)
     if (task.kind === 'occur') addOccurrences(state, task.occur)
     if (task.kind === 'detach') {

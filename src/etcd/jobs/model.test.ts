@@ -1,4 +1,5 @@
-// Applies random commands to two replicas, one of which keeps restarting, and checks the promises after each. SEED=n repeats one run.
+// Applies random commands to two replicas, one of which keeps restarting, and checks the promises after each. SEED=n repeats one
+// run.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { checkRows, StartChecker } from '../../../test/support/job-machine/checker.ts'
@@ -104,9 +105,8 @@ class Run {
   #apply(given: Partial<JobsCommand>, keysHold?: boolean): JobResult[] {
     const command = { operations: [], refusals: [], task: undefined, bytesMax: 1e9, ...given }
     for (const operation of command.operations) validateOperation(operation, keysHold !== undefined)
-    this.log.push(
-      `${this.#nowMs} ${keysHold ?? ''} ${JSON.stringify(given, (_, value) => (typeof value === 'bigint' ? Number(value) : value))}`,
-    )
+    const text = JSON.stringify(given, (_, value) => (typeof value === 'bigint' ? Number(value) : value))
+    this.log.push(`${this.#nowMs} ${keysHold ?? ''} ${text}`)
     const keys = keysHold === undefined ? undefined : () => stepsOf(keysHold)
     const [results, others] = [this.#first, this.#second].map((machine) =>
       finish(machine.apply(decodeJobsCommand(encodeJobsCommand(command)), this.#nowMs, keys)),

@@ -2,7 +2,14 @@
 // cannot fail. So a transaction checks all of its operations before it changes anything.
 import { present, type Steps } from '../../base/util/index.ts'
 import {
-  type ConfigureQueue, type JobError, type JobName, type JobOperation, type JobResult, jobState, type NewJob, type RunId,
+  type ConfigureQueue,
+  type JobError,
+  type JobName,
+  type JobOperation,
+  type JobResult,
+  jobState,
+  type NewJob,
+  type RunId,
   stepKind,
 } from '../codec/index.ts'
 import { addJob, cancelJob, enqueue, removeJob, timeAfter } from './life.ts'
@@ -14,12 +21,27 @@ import { refusal } from './refusal.ts'
 import { endRun, failRun, finishJob, releaseRun, removeWorker, saveWorker } from './runs.ts'
 import { putSchedule } from './schedules.ts'
 import { type Job, type JobState, type Queue, unlessExpired } from './state.ts'
-import { addChildren, checkChildren, checkSteps, checkWaits, recordStep, retryJob, sendEvent, suspendRun } from './steps.ts'
+import {
+  addChildren,
+  checkChildren,
+  checkSteps,
+  checkWaits,
+  recordStep,
+  retryJob,
+  sendEvent,
+  suspendRun,
+} from './steps.ts'
 
 /** A job has three rows, whose keys and fields take about this much. */
 const jobOverheadBytes = 256
 
-export const unchanged: JobResult = { error: undefined, changed: false, count: 0, state: 0, schedule: undefined }
+export const unchanged: JobResult = {
+  error: undefined,
+  changed: false,
+  count: 0,
+  state: 0,
+  schedule: undefined,
+}
 const changed: JobResult = { ...unchanged, changed: true }
 const resultOf = (isChanged: boolean): JobResult => (isChanged ? changed : unchanged)
 
@@ -48,7 +70,9 @@ export function runOf(operation: JobOperation): RunId | undefined {
 /** Returns the queue whose permissions an operation needs. */
 export function queueOf(operation: JobOperation): string {
   if (operation.kind === 'none') return ''
-  const body = (operation as unknown as Record<string, { readonly queue?: string; readonly run?: RunId }>)[operation.kind]
+  const body = (operation as unknown as Record<string, { readonly queue?: string; readonly run?: RunId }>)[
+    operation.kind
+  ]
   return body?.run?.queue ?? body?.queue ?? ''
 }
 
@@ -99,7 +123,11 @@ export function checkWhole(queue: Queue | undefined): JobError | undefined {
     : undefined
 }
 
-export function checkOperation(state: JobState, operation: JobOperation, isInTransaction: boolean): JobError | undefined {
+export function checkOperation(
+  state: JobState,
+  operation: JobOperation,
+  isInTransaction: boolean,
+): JobError | undefined {
   const run = runOf(operation)
   if (run !== undefined) return checkRun(state, operation, state.jobOfRun(run), isInTransaction)
   switch (operation.kind) {
@@ -128,14 +156,21 @@ export function checkOperation(state: JobState, operation: JobOperation, isInTra
     case 'obliterate': {
       const queue = state.queueNamed(operation.obliterate.queue)
       const count = queue === undefined ? 0 : state.index.count(listOf(queue.number, ofQueue.workers))
-      return count === 0 ? undefined : refusal('invalid-argument', `the queue ${queue?.name} has ${count} workers; stop them first`)
+      return count === 0
+        ? undefined
+        : refusal('invalid-argument', `the queue ${queue?.name} has ${count} workers; stop them first`)
     }
     default:
       return checkWhole(state.queueNamed(queueOf(operation)))
   }
 }
 
-function checkRun(state: JobState, operation: JobOperation, job: Job | undefined, isInTransaction: boolean): JobError | undefined {
+function checkRun(
+  state: JobState,
+  operation: JobOperation,
+  job: Job | undefined,
+  isInTransaction: boolean,
+): JobError | undefined {
   if (job === undefined) return refusal('job-lock-lost', 'this run has lost its lock, so nothing was changed')
   const goesOn = isInTransaction || operation.kind === 'step' || operation.kind === 'children'
   if (job.state !== jobState.running) {
@@ -144,7 +179,12 @@ function checkRun(state: JobState, operation: JobOperation, job: Job | undefined
   }
   switch (operation.kind) {
     case 'step':
-      return checkSteps(state, job, [{ name: operation.step.name, kind: stepKind.value }], operation.step.value)
+      return checkSteps(
+        state,
+        job,
+        [{ name: operation.step.name, kind: stepKind.value }],
+        operation.step.value,
+      )
     case 'suspend':
       return checkWaits(state, job, operation.suspend.waits)
     case 'children':
@@ -154,10 +194,19 @@ function checkRun(state: JobState, operation: JobOperation, job: Job | undefined
   }
 }
 
-export function performOperation(state: JobState, operation: JobOperation, isInTransaction: boolean): JobResult | Steps<JobResult> {
+export function performOperation(
+  state: JobState,
+  operation: JobOperation,
+  isInTransaction: boolean,
+): JobResult | Steps<JobResult> {
   const run = runOf(operation)
   if (run !== undefined)
-    return performOnRun(state, operation, present(state.jobOfRun(run), 'the run was checked'), isInTransaction)
+    return performOnRun(
+      state,
+      operation,
+      present(state.jobOfRun(run), 'the run was checked'),
+      isInTransaction,
+    )
   switch (operation.kind) {
     case 'add': {
       const { queue, job, replace } = operation.add
@@ -192,7 +241,12 @@ export function performOperation(state: JobState, operation: JobOperation, isInT
   }
 }
 
-function performOnRun(state: JobState, operation: JobOperation, job: Job, isInTransaction: boolean): JobResult {
+function performOnRun(
+  state: JobState,
+  operation: JobOperation,
+  job: Job,
+  isInTransaction: boolean,
+): JobResult {
   switch (operation.kind) {
     case 'progress':
       if (job.state !== jobState.running) return unchanged
@@ -234,7 +288,11 @@ function* performOnQueue(state: JobState, operation: JobOperation): Steps<JobRes
       return changed
     case 'schedule': {
       const { queue, schedule } = operation.schedule
-      const stored = putSchedule(state, state.openQueue(queue), present(schedule, 'the operation was checked'))
+      const stored = putSchedule(
+        state,
+        state.openQueue(queue),
+        present(schedule, 'the operation was checked'),
+      )
       return { ...changed, schedule: { ...stored, data: stored.data.subarray(0, 0) } }
     }
     case 'unschedule': {
@@ -243,7 +301,10 @@ function* performOnQueue(state: JobState, operation: JobOperation): Steps<JobRes
       return resultOf(schedule !== undefined)
     }
     case 'drain':
-      return { ...changed, count: yield* drain(state, existing(operation.drain.queue), operation.drain.state) }
+      return {
+        ...changed,
+        count: yield* drain(state, existing(operation.drain.queue), operation.drain.state),
+      }
     case 'obliterate': {
       const queue = existing(operation.obliterate.queue)
       if (queue === undefined) return unchanged

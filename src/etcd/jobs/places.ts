@@ -1,6 +1,14 @@
 // Where each row stands in the index. The index is derived from the rows by these functions alone, so a start, a snapshot and a
 // running replica all have the same one.
-import { type JobRow, jobPriority, jobState, type LineRow, type QueueRow, type ScheduleRow, type WorkerRow } from '../codec/index.ts'
+import {
+  type JobRow,
+  jobPriority,
+  jobState,
+  type LineRow,
+  type QueueRow,
+  type ScheduleRow,
+  type WorkerRow,
+} from '../codec/index.ts'
 
 /** The time of what is never due. */
 export const neverMs: number = Number.MAX_SAFE_INTEGER

@@ -1,9 +1,26 @@
 import { emptyBytes, present, QuorateError } from '../../base/util/index.ts'
 import {
-  decodeDataRow, type DescribeQueuesRequest, type InspectJobRequest, type InspectJobResponse, type JobChild,
-  type JobChildrenRequest, type JobName, type JobRun, type JobSchedule, type JobStatus, jobState, type KeyBacklog,
-  type ListedJob, type ListJobsRequest, type ListJobsResponse, type QueueInfo, type QueueRow, type RestoreQueueResponse, type ScheduleRow,
-  type TopicPosition, type WorkerRow,
+  type DescribeQueuesRequest,
+  decodeDataRow,
+  type InspectJobRequest,
+  type InspectJobResponse,
+  type JobChild,
+  type JobChildrenRequest,
+  type JobName,
+  type JobRun,
+  type JobSchedule,
+  type JobStatus,
+  jobState,
+  type KeyBacklog,
+  type ListedJob,
+  type ListJobsRequest,
+  type ListJobsResponse,
+  type QueueInfo,
+  type QueueRow,
+  type RestoreQueueResponse,
+  type ScheduleRow,
+  type TopicPosition,
+  type WorkerRow,
 } from '../codec/index.ts'
 import { positionsOf } from './copies.ts'
 import { notesOf } from './notes.ts'
@@ -85,13 +102,18 @@ export class JobReads {
     return positionsOf(this.#state, this.#state.queueNamed(name))
   }
 
-  describe(queue: QueueRow, { withSettings, keysMax }: Omit<DescribeQueuesRequest, 'queue'>, nowMs: number): QueueInfo {
+  describe(
+    queue: QueueRow,
+    { withSettings, keysMax }: Omit<DescribeQueuesRequest, 'queue'>,
+    nowMs: number,
+  ): QueueInfo {
     const { index, schedules } = this.#state
     const list = (kind: number): number => listOf(queue.number, kind)
     const count = (kind: number): number => index.count(list(kind))
     const dueCount = (kind: number): number => index.count(list(kind), Math.floor(nowMs) + 1)
     const { name, isPaused, concurrency, rate, keys } = queue
-    const scheduleOf = ({ member }: Place): JobSchedule => present(schedules.get(member).schedule, 'a row has it')
+    const scheduleOf = ({ member }: Place): JobSchedule =>
+      present(schedules.get(member).schedule, 'a row has it')
     return {
       name,
       waiting: count(jobState.waiting),
@@ -118,7 +140,8 @@ export class JobReads {
   /** Returns the counts that only the metrics have. */
   details(queue: QueueRow, nowMs: number): { waitingByPriority: Map<number, number>; dueSchedules: number } {
     const { index } = this.#state
-    const before = (at: number): number => index.count(listOf(queue.number, jobState.waiting), at * counterEnd)
+    const before = (at: number): number =>
+      index.count(listOf(queue.number, jobState.waiting), at * counterEnd)
     return {
       waitingByPriority: new Map(priorities.map((priority, at) => [priority, before(at + 1) - before(at)])),
       dueSchedules: index.count(listOf(queue.number, ofQueue.schedules), Math.floor(nowMs) + 1),
@@ -132,7 +155,9 @@ export class JobReads {
       ...priorities.map((_, at) => index.first(listOf(queue.number, jobState.waiting), at * counterEnd)),
       index.first(listOf(queue.number, jobState.running)),
     ]
-    return Math.min(neverMs, ...firsts.flatMap((first) => (first ? jobs.get(first.member).dueMs : []))) % neverMs
+    return (
+      Math.min(neverMs, ...firsts.flatMap((first) => (first ? jobs.get(first.member).dueMs : []))) % neverMs
+    )
   }
 
   #backlogs(queue: Queue, countMax: number): KeyBacklog[] {
@@ -167,14 +192,23 @@ export class JobReads {
       return found !== undefined && found.rank > nowMs ? found : undefined
     }
     const count = index.count(list)
-    const passed = isReversed ? count - index.count(list, at?.rank, at?.member) : index.count(list, at?.rank, (at?.member ?? 0) + 1)
-    const page = { position: at === undefined ? 0 : passed, total: count - (isReversed ? index.count(list, Math.floor(nowMs) + 1) : 0) }
+    const passed = isReversed
+      ? count - index.count(list, at?.rank, at?.member)
+      : index.count(list, at?.rank, (at?.member ?? 0) + 1)
+    const page = {
+      position: at === undefined ? 0 : passed,
+      total: count - (isReversed ? index.count(list, Math.floor(nowMs) + 1) : 0),
+    }
     const listed: ListedJob[] = []
     for (let bytes = 0, next = following(at); next !== undefined; next = following(at)) {
       if (at !== undefined && listed.length > 0 && (listed.length >= limit || bytes > pageBytesMax))
         return { ...page, jobs: listed, next: `${at.rank}-${at.member}` }
       const job = this.#listedOf(jobs.get(next.member), dataBytesMax)
-      bytes += job.data.length + job.stack.length + (job.status?.result?.length ?? 0) + (job.status?.progress.length ?? 0)
+      bytes +=
+        job.data.length +
+        job.stack.length +
+        (job.status?.result?.length ?? 0) +
+        (job.status?.progress.length ?? 0)
       listed.push(job)
       at = next
     }
@@ -185,8 +219,12 @@ export class JobReads {
   inspect({ queue: name, id, number }: InspectJobRequest, nowMs: number): InspectJobResponse {
     const state = this.#state
     const queue = state.queueNamed(name)
-    const job = unlessExpired(number === 0 ? state.jobWithId(queue, id) : state.jobNumbered(queue, number), nowMs)
-    if (job === undefined) return { job: undefined, addedMs: 0, steps: [], failures: [], interruptions: 0, parent: undefined }
+    const job = unlessExpired(
+      number === 0 ? state.jobWithId(queue, id) : state.jobNumbered(queue, number),
+      nowMs,
+    )
+    if (job === undefined)
+      return { job: undefined, addedMs: 0, steps: [], failures: [], interruptions: 0, parent: undefined }
     const parent = job.parent === 0 ? undefined : state.jobs.find(job.parent)
     return {
       job: this.#listedOf(job, undefined),
@@ -194,7 +232,10 @@ export class JobReads {
       steps: stepsOfJob(state, job).sort((one, other) => (one.timeMs || neverMs) - (other.timeMs || neverMs)),
       failures: notesOf(state, job).failures,
       interruptions: job.interruptions,
-      parent: parent?.isRemoved === false ? { queue: state.queues.get(parent.queue).name, id: parent.id } : undefined,
+      parent:
+        parent?.isRemoved === false
+          ? { queue: state.queues.get(parent.queue).name, id: parent.id }
+          : undefined,
     }
   }
 
@@ -206,9 +247,15 @@ export class JobReads {
     if (parent === undefined || row?.step === undefined)
       throw new QuorateError('job-not-found', `the job has gone, or has no step ${name}`)
     const children: JobChild[] = []
-    for (let at = first, bytes = 0; at < Math.min(row.step.added, first + limit) && bytes <= pageBytesMax; at++) {
+    for (
+      let at = first, bytes = 0;
+      at < Math.min(row.step.added, first + limit) && bytes <= pageBytesMax;
+      at++
+    ) {
       const child = present(childAt(state, parent, row.firstSlot + at), 'a parent has a row for each child')
-      children.push(isOver(child) ? child : { ...child, state: state.jobs.find(child.number)?.state ?? child.state })
+      children.push(
+        isOver(child) ? child : { ...child, state: state.jobs.find(child.number)?.state ?? child.state },
+      )
       bytes += (child.result?.length ?? 0) + child.error.length
     }
     return children
@@ -251,7 +298,9 @@ export class JobReads {
 
   /** Returns the names of the queues in which a lease keeps a worker alive. */
   queuesOfLease(lease: bigint): string[] {
-    return this.#state.workersOfLease(BigInt.asIntN(64, lease)).map(({ queue }) => this.#state.queues.get(queue).name)
+    return this.#state
+      .workersOfLease(BigInt.asIntN(64, lease))
+      .map(({ queue }) => this.#state.queues.get(queue).name)
   }
 
   /** Yields the runs of a worker with later locks than `afterLock`, in their order. */
@@ -263,17 +312,25 @@ export class JobReads {
         yield { lock, isOver: isOver(job), run: undefined }
         continue
       }
-      const { data, headers } = present(state.rows.read(partKey(member, parts.data), decodeDataRow), 'a job has its data')
+      const { data, headers } = present(
+        state.rows.read(partKey(member, parts.data), decodeDataRow),
+        'a job has its data',
+      )
       const { id, key, scheduledMs } = job
       const run = { queue, worker: worker.lease, lock }
       const steps = stepsOfJob(state, job)
-      yield { lock, isOver: false, run: { run, id, data, key, attempt: job.failures + 1, scheduledMs, headers, steps, number: member } }
+      yield {
+        lock,
+        isOver: false,
+        run: { run, id, data, key, attempt: job.failures + 1, scheduledMs, headers, steps, number: member },
+      }
     }
   }
 }
 
 function placeOf(cursor: string): Place {
   const [, rank, member] = /^(\d{1,16})-(\d{1,15})$/.exec(cursor) ?? []
-  if (rank === undefined) throw new QuorateError('invalid-argument', 'after must be the next of an earlier page')
+  if (rank === undefined)
+    throw new QuorateError('invalid-argument', 'after must be the next of an earlier page')
   return { rank: Number(rank), member: Number(member) }
 }

@@ -43,7 +43,10 @@ export function stepKey(job: number, name: string): Uint8Array {
 }
 
 export function childKey(parent: number, slot: number): Uint8Array {
-  return concatBytes([partKey(parent, parts.child), Uint8Array.of(slot >>> 24, slot >>> 16, slot >>> 8, slot)])
+  return concatBytes([
+    partKey(parent, parts.child),
+    Uint8Array.of(slot >>> 24, slot >>> 16, slot >>> 8, slot),
+  ])
 }
 
 export function stepsRange(job: number): KeyRange {

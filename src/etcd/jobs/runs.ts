@@ -1,4 +1,5 @@
 // Who runs what: a job is handed to a worker under a lock, and the run ends with an outcome or with its worker.
+import { backoffMs } from '../../base/io/index.ts'
 import { emptyBytes, present, type Steps } from '../../base/util/index.ts'
 import { decodeWorkerRow, type FailRun, jobState, type RetryRules, type WorkRequest } from '../codec/index.ts'
 import { conclude, setDue, tidyJob, timeAfter } from './life.ts'
@@ -6,12 +7,12 @@ import { changeJob, firstOf, limitsOf, placeLine } from './lines.ts'
 import { noteFailure } from './notes.ts'
 import { listOf, neverMs, ofQueue } from './places.ts'
 import { nextStartMs, recentStarts, withStart } from './rates.ts'
-import type { Job, JobState, Line, Queue, Worker } from './state.ts'
+import type { Job, JobState, JobWorker, Line, Queue } from './state.ts'
 
 /** A job runs alone this often before it is blamed for the end of its workers. */
 const runsAlone = 2
-/** A backoff gets up to this share more, so that jobs which have failed together do not return together. */
-const jitterMax = 0.25
+/** A backoff gets up to a quarter more, so that jobs which have failed together do not return together. */
+const jitter = { min: 1, max: 1.25 } as const
 
 /** Registers a worker, or gives it a new stream. Returns the number of that stream. */
 export function attachWorker(state: JobState, request: WorkRequest): number {
@@ -31,14 +32,14 @@ export function attachWorker(state: JobState, request: WorkRequest): number {
   return worker.stream
 }
 
-export function saveWorker(state: JobState, worker: Worker): void {
+export function saveWorker(state: JobState, worker: JobWorker): void {
   state.touch(worker.queue)
   state.eventsOf(worker.number)
   state.workers.save(worker)
 }
 
 /** Ends all runs of a worker. Unless it has left by itself, they count as interrupted. */
-export function* removeWorker(state: JobState, worker: Worker, hasLeft: boolean): Steps<void> {
+export function* removeWorker(state: JobState, worker: JobWorker, hasLeft: boolean): Steps<void> {
   const warnings: string[] = []
   for (const { member } of state.index.from(listOf(worker.number))) {
     const job = state.jobs.get(member)
@@ -58,7 +59,7 @@ export function* removeWorker(state: JobState, worker: Worker, hasLeft: boolean)
   if (heir !== undefined) state.eventsOf(heir.member).warnings.push(...warnings)
 }
 
-function rulesOf({ retries }: Worker): RetryRules {
+function rulesOf({ retries }: JobWorker): RetryRules {
   return present(retries, 'a worker has rules for retries')
 }
 
@@ -78,7 +79,7 @@ export function startNext(state: JobState, queue: Queue): number {
   return 0
 }
 
-function start(state: JobState, queue: Queue, line: Line, worker: Worker): void {
+function start(state: JobState, queue: Queue, line: Line, worker: JobWorker): void {
   const { nowMs } = state
   const limits = limitsOf(queue, line)
   const job = state.jobs.get(firstOf(state, line, limits).member)
@@ -136,11 +137,12 @@ export function finishJob(state: JobState, job: Job, result: string | undefined)
 /** Returns the state of the job afterwards. */
 export function failRun(state: JobState, job: Job, failure: FailRun): number {
   const rules = rulesOf(state.workers.get(job.worker))
-  const dueMs = timeAfter(state, failure.delayMs ?? backoffMs(job, rules))
+  const dueMs = timeAfter(state, failure.delayMs ?? retryDelayMs(job, rules))
   if (job.state === jobState.running) {
     noteFailure(state, job, failure.error || 'the handler has thrown', failure.stack)
     if (!failure.keepsAttempt) job.failures++
-    const isLast = !failure.keepsAttempt && job.failures - job.forgivenFailures >= (job.attempts || rules.attempts)
+    const isLast =
+      !failure.keepsAttempt && job.failures - job.forgivenFailures >= (job.attempts || rules.attempts)
     if (isLast || failure.isPermanent) {
       job.failedStep = failure.step
       conclude(state, job, jobState.dead)
@@ -151,9 +153,10 @@ export function failRun(state: JobState, job: Job, failure: FailRun): number {
 }
 
 /** The wait doubles with each failure. Its jitter comes from the lock, which all replicas know. */
-function backoffMs(job: Job, rules: RetryRules): number {
+function retryDelayMs(job: Job, rules: RetryRules): number {
   const firstMs = job.backoffMs ?? rules.backoffMs
   const maxMs = job.backoffMsMax ?? Math.max(rules.backoffMsMax, job.backoffMs ?? 0)
-  const jitter = 1 + (jitterMax * (Math.imul(job.lock, 0x9e3779b1) >>> 0)) / 2 ** 32
-  return Math.ceil(Math.min(firstMs * 2 ** Math.min(job.failures - job.forgivenFailures, 60) * jitter, maxMs))
+  const random = (Math.imul(job.lock, 0x9e3779b1) >>> 0) / 2 ** 32
+  const delayMs = backoffMs({ firstMs, maxMs, jitter }, job.failures - job.forgivenFailures, random)
+  return Math.ceil(Math.min(delayMs, maxMs))
 }

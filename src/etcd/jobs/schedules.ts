@@ -1,6 +1,6 @@
 // Recurring jobs. Calendars depend on the time zone data of each node, so the occurrences come with the commands.
 import { emptyBytes, present } from '../../base/util/index.ts'
-import { type JobSchedule, type NewJob, type Occurrences } from '../codec/index.ts'
+import type { JobSchedule, NewJob, Occurrences } from '../codec/index.ts'
 import { createJob, enqueue } from './life.ts'
 import { isOver, type JobState, type Queue } from './state.ts'
 
@@ -18,7 +18,10 @@ export function putSchedule(state: JobState, queue: Queue, given: JobSchedule): 
 }
 
 /** Adds the jobs of a schedule, unless it has changed since the leader has read it. */
-export function addOccurrences(state: JobState, { schedule: number, version, times, nextMs }: Occurrences): void {
+export function addOccurrences(
+  state: JobState,
+  { schedule: number, version, times, nextMs }: Occurrences,
+): void {
   const row = state.schedules.find(number)
   if (row?.version !== version) return
   const schedule = present(row.schedule, 'the row of a schedule has it')

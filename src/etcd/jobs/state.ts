@@ -1,19 +1,46 @@
 import { assert, emptyBytes } from '../../base/util/index.ts'
 import {
-  decodeHeadRow, decodeJobRow, decodeLineRow, decodeQueueRow, decodeScheduleRow, decodeWorkerRow,
-  encodeHeadRow, encodeJobRow, encodeLineRow, encodeQueueRow, encodeScheduleRow, encodeWorkerRow,
-  type JobName, type JobRow, jobState, type LineRow, type QueueRow, type RunId, type ScheduleRow, type WorkerRow,
+  decodeHeadRow,
+  decodeJobRow,
+  decodeLineRow,
+  decodeQueueRow,
+  decodeScheduleRow,
+  decodeWorkerRow,
+  encodeHeadRow,
+  encodeJobRow,
+  encodeLineRow,
+  encodeQueueRow,
+  encodeScheduleRow,
+  encodeWorkerRow,
+  type JobName,
+  type JobRow,
+  jobState,
+  type LineRow,
+  type QueueRow,
+  type RunId,
+  type ScheduleRow,
+  type WorkerRow,
 } from '../codec/index.ts'
 import { Entities, type Mutable } from './entities.ts'
 import {
-  counterEnd, type Hash, listOf, lists, ofQueue, placesOfJob, placesOfLine, placesOfQueue, placesOfSchedule, placesOfWorker,
-  rankOfLease, seededHash,
+  counterEnd,
+  type Hash,
+  listOf,
+  lists,
+  ofQueue,
+  placesOfJob,
+  placesOfLine,
+  placesOfQueue,
+  placesOfSchedule,
+  placesOfWorker,
+  rankOfLease,
+  seededHash,
 } from './places.ts'
 import { type JobTable, Rows, rowKey, rowKinds } from './rows.ts'
 import { TupleSet } from './tuple-set.ts'
 
 export type Queue = Mutable<QueueRow>
-export type Worker = Mutable<WorkerRow>
+export type JobWorker = Mutable<WorkerRow>
 export type Line = Mutable<LineRow>
 export type Job = Mutable<JobRow>
 
@@ -165,7 +192,9 @@ export class JobState {
 
   /** Also returns a job whose status has expired. */
   jobWithId(queue: Queue | undefined, id: string): Job | undefined {
-    return queue && this.jobs.lookUp(listOf(queue.number, ofQueue.ids), this.#hash(id), (job) => job.id === id)
+    return (
+      queue && this.jobs.lookUp(listOf(queue.number, ofQueue.ids), this.#hash(id), (job) => job.id === id)
+    )
   }
 
   jobNumbered(queue: Queue | undefined, number: number): Job | undefined {
@@ -173,14 +202,14 @@ export class JobState {
     return job?.queue === queue?.number && job?.isRemoved === false ? job : undefined
   }
 
-  workerOf(queue: Queue | undefined, lease: bigint): Worker | undefined {
+  workerOf(queue: Queue | undefined, lease: bigint): JobWorker | undefined {
     const list = listOf(queue?.number ?? 0, ofQueue.workers)
     return queue && this.workers.lookUp(list, rankOfLease(lease), (worker) => worker.lease === lease)
   }
 
   /** The workers that a lease keeps alive: one for each queue. */
-  workersOfLease(lease: bigint): Worker[] {
-    const workers: Worker[] = []
+  workersOfLease(lease: bigint): JobWorker[] {
+    const workers: JobWorker[] = []
     for (const { rank, member } of this.index.from(lists.workers, rankOfLease(lease))) {
       if (rank !== rankOfLease(lease)) break
       workers.push(this.workers.get(member))

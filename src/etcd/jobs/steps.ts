@@ -1,10 +1,30 @@
 // Steps, waits and children. A step is known by its name alone, so a deploy may add steps or change their order.
 import { present, utf8Encode } from '../../base/util/index.ts'
 import {
-  type AddChildren, decodeChildRow, decodeStepRow, encodeChildRow, encodeStepRow, type JobChild, type JobError, type JobStep,
-  type JobWait, jobState, type StepRow, stepKind,
+  type AddChildren,
+  decodeChildRow,
+  decodeStepRow,
+  encodeChildRow,
+  encodeStepRow,
+  type JobChild,
+  type JobError,
+  type JobStep,
+  type JobWait,
+  jobState,
+  type StepRow,
+  stepKind,
 } from '../codec/index.ts'
-import { beginChore, chores, countEnded, createJob, enqueue, setDue, setOutcome, timeAfter, wake } from './life.ts'
+import {
+  beginChore,
+  chores,
+  countEnded,
+  createJob,
+  enqueue,
+  setDue,
+  setOutcome,
+  timeAfter,
+  wake,
+} from './life.ts'
 import { jobLimits } from './limits.ts'
 import { changeJob } from './lines.ts'
 import { neverMs } from './places.ts'
@@ -51,16 +71,25 @@ export function checkSteps(
     const old = stepRowOf(state, job, name)?.step
     if (old === undefined) stepCount++
     else if (old.kind !== kind || kind === stepKind.value)
-      return refusal('invalid-argument', `job ${job.id} has ${kindWords[old.kind]} with the name ${name} already`)
+      return refusal(
+        'invalid-argument',
+        `job ${job.id} has ${kindWords[old.kind]} with the name ${name} already`,
+      )
   }
-  if (stepCount > jobLimits.steps) return refusal('request-too-large', `a job can have ${jobLimits.steps} steps`)
+  if (stepCount > jobLimits.steps)
+    return refusal('request-too-large', `a job can have ${jobLimits.steps} steps`)
   if (job.stepBytes + utf8Encode(value).length > jobLimits.stepBytes)
     return refusal('request-too-large', `the steps of a job can have ${jobLimits.stepBytes} bytes together`)
   return undefined
 }
 
 /** The caller saves the job. */
-export function putStep(state: JobState, job: Job, step: Pick<JobStep, 'name' | 'kind'> & Partial<JobStep>, firstSlot = 0): JobStep {
+export function putStep(
+  state: JobState,
+  job: Job,
+  step: Pick<JobStep, 'name' | 'kind'> & Partial<JobStep>,
+  firstSlot = 0,
+): JobStep {
   const key = stepKey(job.number, step.name)
   const old = state.rows.table.get(key)
   const whole = { isDone: false, timeMs: 0, value: undefined, total: 0, added: 0, ended: 0, ...step }
@@ -119,18 +148,31 @@ export function checkChildren(state: JobState, parent: Job, given: AddChildren):
   const refused = checkSteps(state, parent, [{ name, kind: stepKind.children }])
   if (refused !== undefined) return refused
   if (step !== undefined && step.total !== total)
-    return refusal('invalid-argument', `an earlier run has begun to add ${step.total} children as ${name}, not ${total}`)
+    return refusal(
+      'invalid-argument',
+      `an earlier run has begun to add ${step.total} children as ${name}, not ${total}`,
+    )
   if (first !== (step?.added ?? 0))
-    return refusal('invalid-argument', `the next child of ${name} is number ${step?.added ?? 0}, not ${first}`)
+    return refusal(
+      'invalid-argument',
+      `the next child of ${name} is number ${step?.added ?? 0}, not ${first}`,
+    )
   if (step === undefined && parent.childCount + total > jobLimits.children)
     return refusal('request-too-large', `a job can have ${jobLimits.children} children`)
   if (total > 0 && parent.depth + 2 > jobLimits.depth)
     return refusal('request-too-large', `a flow can have ${jobLimits.depth} levels`)
   const queue = state.queueNamed(given.queue)
-  for (let job = queue?.keys?.inOrder ? parent : undefined; job !== undefined; job = state.jobs.find(job.parent)) {
+  for (
+    let job = queue?.keys?.inOrder ? parent : undefined;
+    job !== undefined;
+    job = state.jobs.find(job.parent)
+  ) {
     const { key, id } = job
     if (job.queue === queue?.number && job.holdsKey && jobs.some((child) => child.key === key))
-      return refusal('invalid-argument', `this is a cycle: a child with the key ${key} would wait for job ${id}, which waits for it`)
+      return refusal(
+        'invalid-argument',
+        `this is a cycle: a child with the key ${key} would wait for job ${id}, which waits for it`,
+      )
   }
   return undefined
 }
@@ -184,7 +226,10 @@ export function retryJob(state: JobState, job: Job): void {
 function isAwaited(state: JobState, child: Job): boolean {
   const parent = child.parent === 0 ? undefined : state.jobs.find(child.parent)
   if (parent === undefined || parent.isRemoved) return false
-  const { isDone } = present(stepRowOf(state, parent, child.parentStep)?.step, 'a parent has the step of each child')
+  const { isDone } = present(
+    stepRowOf(state, parent, child.parentStep)?.step,
+    'a parent has the step of each child',
+  )
   const hasFailed = parent.state === jobState.dead || parent.chore === chores.retryChildren
   return !isDone || (hasFailed && parent.failedStep === child.parentStep)
 }

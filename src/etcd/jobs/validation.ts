@@ -1,29 +1,48 @@
 // The checks of a request that need no state. What fails them never reaches the log.
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
 import {
-  type JobOperation, type JobRate, type JobSchedule, jobState, type NewJob, stepKind, type WorkRequest,
+  type JobOperation,
+  type JobRate,
+  type JobSchedule,
+  jobState,
+  type NewJob,
+  stepKind,
+  type WorkRequest,
 } from '../codec/index.ts'
 import { jobLimits } from './limits.ts'
 import { queueOf, runOf } from './operations.ts'
 
 const countMax = 1e9
 const drainedStates: readonly number[] = Object.values(jobState).filter((state) => state !== jobState.running)
-const kindsInTransactions: readonly JobOperation['kind'][] = ['add', 'cancel', 'postpone', 'send', 'expect', 'finish', 'step']
+const kindsInTransactions: readonly JobOperation['kind'][] = [
+  'add',
+  'cancel',
+  'postpone',
+  'send',
+  'expect',
+  'finish',
+  'step',
+]
 
 /** Errors: `invalid-argument`, `request-too-large`. */
 export function validateOperation(operation: JobOperation, isInTransaction: boolean): void {
   if (operation.kind === 'none') throw invalid('an operation is empty, or this server does not know it')
   if (isInTransaction ? !kindsInTransactions.includes(operation.kind) : operation.kind === 'expect')
-    throw invalid(`the operation ${operation.kind} is not allowed ${isInTransaction ? 'in' : 'outside'} a transaction`)
+    throw invalid(
+      `the operation ${operation.kind} is not allowed ${isInTransaction ? 'in' : 'outside'} a transaction`,
+    )
   validateQueueName(queueOf(operation))
   switch (operation.kind) {
     case 'add':
-      return validateJob(operation.add.job)
+      validateJob(operation.add.job)
+      return
     case 'postpone':
-      return within('delayMs', operation.postpone.delayMs, 0)
+      within('delayMs', operation.postpone.delayMs, 0)
+      return
     case 'send':
       text('the name of an event', operation.send.name)
-      return json('an event', operation.send.value, jobLimits.valueBytes)
+      json('an event', operation.send.value, jobLimits.valueBytes)
+      return
     case 'configure': {
       const { concurrency = 0, rate, keys } = operation.configure
       for (const limit of [concurrency, keys?.concurrency ?? 0]) within('concurrency', limit, 0, countMax)
@@ -31,31 +50,38 @@ export function validateOperation(operation: JobOperation, isInTransaction: bool
       return
     }
     case 'schedule':
-      return validateSchedule(operation.schedule.schedule)
+      validateSchedule(operation.schedule.schedule)
+      return
     case 'drain':
       if (!drainedStates.includes(operation.drain.state)) throw invalid('running jobs cannot be drained')
       return
     case 'bridge':
-      return within('the length of a topic id', operation.bridge.topicId.length, 0, jobLimits.textLength)
+      within('the length of a topic id', operation.bridge.topicId.length, 0, jobLimits.textLength)
+      return
     case 'slots':
-      return within('slots', operation.slots.slots, 0, jobLimits.slots)
+      within('slots', operation.slots.slots, 0, jobLimits.slots)
+      return
     default:
-      return validateOutcome(operation)
+      validateOutcome(operation)
   }
 }
 
 function validateOutcome(operation: JobOperation): void {
   switch (operation.kind) {
     case 'progress':
-      return json('a progress', operation.progress.value, jobLimits.progressBytes)
+      json('a progress', operation.progress.value, jobLimits.progressBytes)
+      return
     case 'finish':
-      return json('a result', operation.finish.result ?? '', jobLimits.valueBytes)
+      json('a result', operation.finish.result ?? '', jobLimits.valueBytes)
+      return
     case 'fail':
       if (operation.fail.step !== '') text('the name of a step', operation.fail.step)
-      return within('delayMs', operation.fail.delayMs ?? 0, 0)
+      within('delayMs', operation.fail.delayMs ?? 0, 0)
+      return
     case 'step':
       text('the name of a step', operation.step.name)
-      return json('the value of a step', operation.step.value, jobLimits.valueBytes)
+      json('the value of a step', operation.step.value, jobLimits.valueBytes)
+      return
     case 'children': {
       const { name, queue, total, first, jobs } = operation.children
       if (runOf(operation) === undefined) throw invalid('children need the run of their parent')
@@ -63,12 +89,14 @@ function validateOutcome(operation: JobOperation): void {
       validateQueueName(queue)
       within('first', first, 0)
       within('total', total, first + jobs.length)
-      return jobs.forEach(validateJob)
+      for (const job of jobs) validateJob(job)
+      return
     }
     case 'suspend': {
       const { waits } = operation.suspend
       within('the number of waits', waits.length, 1, jobLimits.steps)
-      if (new Set(waits.map(({ name }) => name)).size < waits.length) throw invalid('two waits have the same name')
+      if (new Set(waits.map(({ name }) => name)).size < waits.length)
+        throw invalid('two waits have the same name')
       for (const { name, kind, delayMs } of waits) {
         text('the name of a wait', name)
         within('the kind of a wait', kind, stepKind.sleep, stepKind.children)
@@ -82,8 +110,11 @@ function validateOutcome(operation: JobOperation): void {
 
 /** A transaction is checked against the state before it, so only one of its operations may change a run or add a step. */
 export function validateTransaction(operations: readonly JobOperation[]): void {
-  if (operations.filter(runOf).length > 1) throw invalid('a transaction can finish one run, or record one step')
-  const names = operations.flatMap((each) => (each.kind === 'send' ? `${each.send.queue} ${each.send.id}` : []))
+  if (operations.filter(runOf).length > 1)
+    throw invalid('a transaction can finish one run, or record one step')
+  const names = operations.flatMap((each) =>
+    each.kind === 'send' ? `${each.send.queue} ${each.send.id}` : [],
+  )
   if (new Set(names).size < names.length) throw invalid('a transaction can send one event to each job')
 }
 
@@ -97,7 +128,9 @@ export function validateWork({ queue, slots, retries, knownRuns }: WorkRequest):
 export function validateQueueName(name: string): void {
   if (/^[\w.-]+$/.test(name) && name.length <= jobLimits.nameLength) return
   const found = JSON.stringify(name.slice(0, 2 * jobLimits.nameLength))
-  throw invalid(`the name of a queue must have 1 to ${jobLimits.nameLength} letters, digits, ".", "_" or "-", not ${found}`)
+  throw invalid(
+    `the name of a queue must have 1 to ${jobLimits.nameLength} letters, digits, ".", "_" or "-", not ${found}`,
+  )
 }
 
 function validateJob(job: NewJob | undefined): void {
@@ -123,7 +156,8 @@ function validateSchedule(schedule: JobSchedule | undefined): void {
   if ((cron === '') === (everyMs === 0)) throw invalid('schedule needs either cron or everyMs')
   if (cron === '') within('everyMs', everyMs, jobLimits.everyMsMin, jobLimits.keepMs)
   within('the length of cron and timeZone', Math.max(cron.length, timeZone.length), 0, jobLimits.textLength)
-  if (schedule.skipsOverlap && schedule.addsAllMissed) throw invalid('schedule: overlap "skip" excludes missed "all"')
+  if (schedule.skipsOverlap && schedule.addsAllMissed)
+    throw invalid('schedule: overlap "skip" excludes missed "all"')
   within('priority', priority, 0, 2)
   within('keepMs', keepMs, 0, jobLimits.keepMs)
 }
@@ -134,7 +168,12 @@ function validateRate(rate: JobRate | undefined): void {
   within('perMs', rate.perMs, 1, jobLimits.keepMs)
 }
 
-export function within(name: string, value: number, min: number, max: number = Number.MAX_SAFE_INTEGER): void {
+export function within(
+  name: string,
+  value: number,
+  min: number,
+  max: number = Number.MAX_SAFE_INTEGER,
+): void {
   if (value < min || value > max) throw invalid(`${name} must be from ${min} to ${max}, not ${value}`)
 }
 
@@ -144,7 +183,8 @@ function text(name: string, value: string): void {
 }
 
 function size(name: string, bytes: number, bytesMax: number): void {
-  if (bytes > bytesMax) throw new QuorateError('request-too-large', `${name} has ${bytes} bytes, and ${bytesMax} is the limit`)
+  if (bytes > bytesMax)
+    throw new QuorateError('request-too-large', `${name} has ${bytes} bytes, and ${bytesMax} is the limit`)
 }
 
 /** The empty text stands for no value. */

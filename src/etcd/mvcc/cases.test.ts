@@ -575,6 +575,7 @@ function describeApplied(applied: Applied): string {
   if (result.kind === 'refused') return `${describeRefusal(result)} at ${revision}`
   if (result.kind === 'leaseGrant') return `granted ${result.id} for ${result.ttlSeconds}s at ${revision}`
   if (result.kind === 'done' || result.kind === 'doneBefore') return `${result.kind} at ${revision}`
+  assert.ok(result.kind !== 'jobs')
   return [`revision ${revision}`, ...describeResult(result)].join('\n')
 }
 

@@ -679,7 +679,11 @@ class Core implements ConsistentCore {
   }
 
   trackJobs(bytesMax: number): JobTracker {
-    const state = { trackers: this.#jobTrackers, tables: this.#tables, assertWhole: () => this.#assertWhole() }
+    const state = {
+      trackers: this.#jobTrackers,
+      tables: this.#tables,
+      assertWhole: () => this.#assertWhole(),
+    }
     return new JobTracker(state, bytesMax)
   }
 

@@ -105,6 +105,8 @@ class Model {
         return this.response(this.changeCatalog(write) ? { kind: 'done' } : { refused: 'catalog-changed' })
       case 'catalogTransaction':
         return this.performKeys(write.transaction, write.additions)
+      case 'jobs':
+        return assert.fail('etcd/jobs has a model of its own')
       default:
         return this.performKeys(write)
     }

@@ -451,8 +451,8 @@ test('no member starts with a method that has no rule', () => {
 
 test('every other method has a rule', async () => {
   const api = await openGuardedApi()
-  // These are in testdata/quorate_lock_access.txt.
-  const elsewhere = /Lock|Election/
+  // These are in testdata/quorate_lock_access.txt and in sdk/jobs/permissions.test.ts.
+  const elsewhere = /Lock|Election|quorate\.Jobs/
   const served = [...api.services.keys()].filter((path) => !elsewhere.test(path))
   assert.deepEqual(served.sort(), Object.keys(otherMethods).sort())
   const outcomes = new Outcomes()

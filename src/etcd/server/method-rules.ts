@@ -77,7 +77,9 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'etcdserverpb.Maintenance/Snapshot',
     'quorate.Records/Transact',
     'quorate.Records/TransactTimed',
-    ...['Write', 'Work', 'Watch', 'Get', 'List', 'Inspect', 'Children', 'Describe'].map((name) => `quorate.Jobs/${name}`),
+    ...['Write', 'Work', 'Watch', 'Get', 'List', 'Inspect', 'Children', 'Describe'].map(
+      (name) => `quorate.Jobs/${name}`,
+    ),
     'quorate.Backup/Open',
     'quorate.Backup/Read',
     'quorate.Backup/Redis',
