@@ -41,7 +41,7 @@ oidc             shared  1800  tokens of an OpenID Connect provider in all proto
 snapshots        shared  2400  snapshots from Quorate to etcd and back, and an import
 backup-s3        shared  2100  backups in SeaweedFS, by command and continuous, with faults of the store, kills and an upgrade
 order-flow       shared  1200  orders while everything is killed
-service          shared  1800  jobs and a stream while workers and nodes are killed, and after a restore; jobs beside BullMQ
+service          shared  1800  jobs and a stream while workers and nodes are killed, and after a restore; jobs beside BullMQ; a worker in Python
 kafka-kill       shared  1200  kill -9 of nodes while Kafka clients write and read
 kafka-packages   shared  1200  the package index through Kafka clients
 test-runners     shared  1200  test clusters in node:test, Vitest and Jest
@@ -135,7 +135,7 @@ stage_streams() {
 stage_run_command() { suite test/clients/run-command.ts; }
 stage_service() {
   need_redis
-  SEED=$seed suite test/clients/service.ts test/clients/job-scenarios.ts
+  SEED=$seed suite test/clients/service.ts test/clients/job-scenarios.ts test/clients/python-worker.ts
 }
 
 stage_order_flow() { suite test/clients/order-flow.ts; }
