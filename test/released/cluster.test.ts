@@ -26,7 +26,7 @@ for (const release of chosenReleases) {
   })
 }
 
-test(`a cluster of ${previousRelease.commit} that never had a flag can go back from two upgraded nodes, and gets a consistent database 0`, async (t) => {
+test('a released cluster without flags can go back from two upgraded nodes, and gets a consistent database 0', async (t) => {
   if (isLeftOut(t) || !chosenReleases.includes(previousRelease)) return
   // The other samples use features that raise the cluster version.
   const samples = clusterSamplesOf(previousRelease).filter(([name]) =>

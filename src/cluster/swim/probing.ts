@@ -3,7 +3,7 @@
  * an ack it probes indirectly, through other members. Without any ack until the end of the period it suspects the member.
  */
 import type { Ack, MemberRecord, Nack, Ping, PingRequest } from './contract.ts'
-import { type Core, changeSlowness, pingSuspect, othersAlive, sample, send, takeSequence } from './core.ts'
+import { type Core, changeSlowness, othersAlive, pingSuspect, sample, send, takeSequence } from './core.ts'
 import { isEnded } from './records.ts'
 import { accuse } from './view.ts'
 

@@ -7,10 +7,10 @@ import type { Entry, MemberRecord, MemberState } from './contract.ts'
 import {
   type Core,
   changeSlowness,
-  pingSuspect,
   emit,
   type Member,
   memberOf,
+  pingSuspect,
   type Suspicion,
 } from './core.ts'
 import { EntryTable } from './entries.ts'

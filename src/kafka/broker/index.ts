@@ -32,7 +32,7 @@
 
 export type { BackupHold, Increment, OpenTopics } from './backups/index.ts'
 export { type BrokerOptions, TopicBroker } from './broker.ts'
-export type { CommittedPage, CommittedRecord, CommittedRecords } from './consumers/index.ts'
+export type { CommittedPage, CommittedRecord } from './consumers/index.ts'
 export {
   type Append,
   type Assignments,

@@ -56,7 +56,7 @@ export { Publisher } from './publisher.ts'
 export type { ReceivedBatch, ReceivedRecord } from './received-batch.ts'
 export { keyOf, type Position, type ReadOptions, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
-export { type DeliveredRange, describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
+export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
 export type { HeldRecord } from './share-locks.ts'
 export { positionsAt, type Start } from './start-positions.ts'
 export {

@@ -13,7 +13,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from './contract/index.ts'
-import type { MeasuredDisk, DegradedNodes, Transfers } from './host/index.ts'
+import type { DegradedNodes, MeasuredDisk, Transfers } from './host/index.ts'
 import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
 import type { Peers } from './peers/index.ts'
 import type { NodeDamage } from './recovery/index.ts'

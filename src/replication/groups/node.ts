@@ -45,7 +45,7 @@ import {
   storedGroups,
   writeIdentity,
 } from './directory/index.ts'
-import { GroupHost, groupLogger, type MeasuredDisk, type DegradedNodes } from './host/index.ts'
+import { type DegradedNodes, GroupHost, groupLogger, type MeasuredDisk } from './host/index.ts'
 import {
   type CatalogedGroups,
   configurationOf,

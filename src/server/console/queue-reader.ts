@@ -77,8 +77,14 @@ export async function readQueue(visit: QueueVisit, question: QueueQuestion): Pro
   }
 }
 
-/** Returns undefined unless it exists, and the visitor may see it. */
-export async function findQueue({ calls }: QueueVisit, name: string) {
+interface FoundQueue {
+  readonly queue: QueueInfo
+  readonly usedBytes: number
+  readonly quotaBytes: number
+}
+
+/** Returns undefined unless the queue exists, and the visitor may see it. */
+export async function findQueue({ calls }: QueueVisit, name: string): Promise<FoundQueue | undefined> {
   try {
     validateQueueName(name)
     const { queues, ...quota } = await calls.jobs('Describe', countsOf(name))

@@ -36,8 +36,8 @@ export interface Progress {
 
 export interface Pages {
   /**
-   * Copies the records behind the position, or as many as the quota allows. Errors: `disk-full` if it allows none; `topic-not-found`
-   * if the queue no longer has this topic; the reason of the signal; those of reads and proposals.
+   * Copies the records behind the position, or as many as the quota allows. Errors: `disk-full` if it allows none;
+   * `topic-not-found` if the queue no longer has this topic; the reason of the signal; those of reads and proposals.
    */
   copy(source: Source, signal: AbortSignal, isOverQuota?: boolean): Promise<Progress>
 }

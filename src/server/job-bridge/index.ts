@@ -7,8 +7,8 @@
  * - page: the records that one entry of the log copies.
  *
  * Invariants
- * 1. A committed record is copied exactly once: the entry that adds its job also compares and moves the position. So two nodes that
- *    both believe to lead, and a proposal with an unknown outcome, do no harm.
+ * 1. A committed record is copied exactly once: the entry that adds its job also compares and moves the position. So two nodes
+ *    that both believe to lead, and a proposal with an unknown outcome, do no harm.
  * 2. Only records before a committed position are deleted.
  * 3. A record that cannot be a job becomes a dead letter, so it neither blocks its partition nor vanishes.
  * 4. A queue follows one topic, by its id. A later topic of that name is left alone until somebody gives it to the queue.
@@ -17,13 +17,12 @@
  * Files in reading order: `contract`, `record-jobs` (the job of a record), `page-copier`, `partition-copier` with `attempts`,
  * `end-watch` (how the leader learns of new records), `job-bridge`. Format: docs/internals/formats/job-topics.md.
  */
-export type { BridgeNode, OldQueues, Pages, Source, Translation } from './contract.ts'
+export type { OldQueues, Pages, Source, Translation } from './contract.ts'
 export { JobBridge } from './job-bridge.ts'
 export { emptyCopy } from './page-copier.ts'
 export {
   asDeadLetter,
   blankCopy,
-  blankStatus,
   countOf,
   derivedId,
   headerOf,

@@ -20,7 +20,7 @@ async function bridged(story: BridgedCluster, partitions = 1): Promise<BridgedCl
   return story
 }
 
-test('a record becomes a plain job at once, with the id, time, priority and key of its headers, and is then deleted', async () => {
+test('a record becomes a plain job with the id, time, priority and key of its headers, and is then deleted', async () => {
   const story = await bridged(await BridgedCluster.start(3))
   await story.cluster.pass(5_000)
   const dueMs = story.nowMs + 60_000

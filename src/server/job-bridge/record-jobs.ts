@@ -78,7 +78,9 @@ export function asDeadLetter(copy: WholeCopy, error: string): WholeCopy {
   return { ...copy, status: { ...copy.status, state: jobState.dead, error } }
 }
 
-/** A cluster that is restored from a backup keeps its topic ids and uses offsets again, so the id also has a checksum of the data. */
+/**
+ * A cluster that is restored from a backup keeps its topic ids and uses offsets again, so the id also has a checksum of the data.
+ */
 export function derivedId(place: readonly (string | number | undefined)[], data: Uint8Array): string {
   return [...place, crc32c(data).toString(16)].join('-')
 }

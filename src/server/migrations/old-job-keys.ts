@@ -97,7 +97,9 @@ export function isOver({ state }: Fields): boolean {
   return state === 'finished' || state === 'cancelled'
 }
 
-/** Returns the job of a record with its status. A worker has written the status before the next record, so that is the newer one. */
+/**
+ * Returns the job of a record with its status. A worker has written the status before the next record, so that is the newer one.
+ */
 export function withStatus(copy: WholeCopy, fields: Fields): WholeCopy {
   const { state, progress, result } = fields
   const hasEnded = state === 'finished' || state === 'cancelled' || state === 'dead'

@@ -29,8 +29,8 @@ export function queueOfTopic({ name }: Topic): string | undefined {
 }
 
 /**
- * Returns the topics of an old queue in the order in which a job passes through them, or none. Their records will be deleted, so a
- * name is not enough: the topic or its share group must have the settings that the queue has given it.
+ * Returns the topics of an old queue in the order in which a job passes through them, or none. Their records will be deleted, so
+ * a name is not enough: the topic or its share group must have the settings that the queue has given it.
  */
 export function topicsOf(broker: TopicTable, queue: string): Topic[] {
   const normal = topicOfQueue(queue)

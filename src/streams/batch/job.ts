@@ -1,7 +1,7 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { describeGroup, type KafkaClient, type TopicPartition } from '../../kafka/client/index.ts'
-import { type Bounds, isTransient, isSame, ProgramWorker, type TaskStatus } from '../worker/index.ts'
+import { type Bounds, isSame, isTransient, ProgramWorker, type TaskStatus } from '../worker/index.ts'
 import type { BatchProgress, BatchResult, JobSettings, OffsetRange } from './contract.ts'
 import { Election } from './election.ts'
 import { hasEnded, type Run } from './journal.ts'

@@ -8,11 +8,11 @@
 export type { ApplyPauses } from './apply-pauses.ts'
 export { ContactWatch, type Quorum } from './contact-watch.ts'
 export {
+  type DegradedNodes,
   type DiskCondition,
   GroupHost,
   type HostedGroup,
   type MeasuredDisk,
-  type DegradedNodes,
 } from './group-host.ts'
 export { groupLogger } from './group-logger.ts'
 export { MoveCopy, type Transfers } from './move-pace.ts'
