@@ -3,12 +3,31 @@
  *
  * Source: the protocol buffers encoding specification.
  */
-import { assert, emptyBytes, putBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import {
+  assert,
+  emptyBytes,
+  latin1FromRange,
+  putBytes,
+  putLatin1,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
 
 /** Nesting limit of embedded messages. Each nested transaction takes two levels. */
 const nestingMax = 512
 
 const varintBytesMax = 10
+
+const notAscii = /[^\0-\x7f]/
+/** Up to this size, a look at each byte is faster than a call of the decoder. Names and ids are this short. */
+const shortTextSizeMax = 64
+
+function isShortAscii(bytes: Uint8Array, first: number, size: number): boolean {
+  if (size > shortTextSizeMax) return false
+  for (let at = first; at < first + size; at++) if ((bytes[at] as number) > 0x7f) return false
+  return true
+}
 
 /** Views of the same 8 bytes. They combine two 32-bit halves into a bigint without slow bigint arithmetic. */
 const idScratch = new BigInt64Array(1)
@@ -109,9 +128,11 @@ export class MessageReader {
   }
 
   text(): string {
-    const bytes = this.byteString()
-    if (bytes.length === 0) return ''
-    const text = utf8Decode(bytes)
+    const size = this.#size()
+    const first = this.position
+    this.position += size
+    if (isShortAscii(this.bytes, first, size)) return latin1FromRange(this.bytes, first, this.position)
+    const text = utf8Decode(this.bytes.subarray(first, this.position))
     if (text === undefined) throw malformed('proto: a string field is not UTF-8')
     return text
   }
@@ -299,11 +320,20 @@ export class MessageWriter {
   }
 
   text(tag: number, value: string): void {
-    if (value !== '') this.byteStringAlways(tag, utf8Encode(value))
+    if (value !== '') this.textAlways(tag, value)
   }
 
   textAlways(tag: number, value: string): void {
-    this.byteStringAlways(tag, utf8Encode(value))
+    if (notAscii.test(value)) {
+      this.byteStringAlways(tag, utf8Encode(value))
+      return
+    }
+    // Most texts are ASCII, and need no buffer of their own.
+    this.#ensureSpace(value.length)
+    this.#position -= value.length
+    putLatin1(this.#slab, this.#position, value)
+    this.#varint(value.length)
+    this.#varint(tag)
   }
 
   packedEnumerations(tag: number, values: readonly number[]): void {
