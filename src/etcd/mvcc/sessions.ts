@@ -132,8 +132,14 @@ export class Sessions {
   }
 
   #trim(id: LeaseId, session: Session, below: number): void {
-    const range = { first: responseKey(id, session.windowStart), end: responseKey(id, below) }
-    for (const { key, value } of [...this.#tables.range('sessions', range)]) {
+    const first = responseKey(id, session.windowStart)
+    // A client that sends one request at a time frees one response, and a lookup costs far less than a scan.
+    const rows =
+      below === session.windowStart + 1
+        ? [{ key: first, value: this.#tables.get('sessions', first) }]
+        : [...this.#tables.range('sessions', { first, end: responseKey(id, below) })]
+    for (const { key, value } of rows) {
+      if (value === undefined) continue
       this.#tables.delete('sessions', key, value)
       this.#count(session, -1, -value.length)
     }
