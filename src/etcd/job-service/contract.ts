@@ -52,6 +52,9 @@ export interface JobRecord {
   readonly timestamp?: number
 }
 
+/** A worker knows by these words that its queue is being migrated, however long that takes. */
+export const notMigratedText = 'of an earlier release is not migrated yet'
+
 /** What the service needs of the topics. */
 export interface JobTopics {
   /** Lets `decide` propose a command that has the records in its additions. `suffix` is undefined if it has added none. */
@@ -64,7 +67,7 @@ export interface JobTopics {
   idOf(topic: string): string | undefined
   /**
    * Resolves when the jobs that an earlier release has left in the topics of this queue are copied. Undefined: there are none.
-   * Error: `leader-wait-timeout`.
+   * Errors: `cluster-version-too-low` until all nodes are upgraded, and then `leader-wait-timeout` with `notMigratedText`.
    */
   migrated(queue: string, timeoutMs: number): Promise<void> | undefined
 }

@@ -12,7 +12,7 @@
  * Files in reading order: `contract`, `service`, `permissions`, `job-log`; `work-feed` and `status-feed` (the streams);
  * `job-clock` with `occurrences` and `local-clock` (times and schedules).
  */
-export type { Feed, JobCaller, Sink } from './contract.ts'
+export { type Feed, type JobCaller, notMigratedText, type Sink } from './contract.ts'
 export { nodeItself } from './job-log.ts'
 export { calendarOf } from './occurrences.ts'
 export { JobPermissions, mayUse, topicOfQueue, workerKeysOf } from './permissions.ts'

@@ -84,7 +84,7 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   settings(options?: Pick<CallOptions, 'signal'>): Promise<QueueSettings>
   /**
    * Calls `handler` for jobs until the worker is stopped. A job is finished when the handler resolves, and fails when it throws.
-   * Resolves when the cluster knows the worker. Errors: `permission-denied`, `unimplemented`.
+   * Resolves when the cluster knows the worker, or the worker waits for an upgrade of the nodes. Error: `permission-denied`.
    */
   work(
     handler: (job: RunningJob<Seen, Result, Progress>) => Result | PromiseLike<Result>,

@@ -14,10 +14,9 @@ import type { Lease } from '../api/index.ts'
 import { QueueFollower } from './clock-follower.ts'
 import type { Job, WorkOptions } from './contract.ts'
 import { textOf } from './errors.ts'
-import { isPassing, patienceMs, retries } from './failures.ts'
+import { awaitsUpgrade, isPassing, patienceMs, retries } from './failures.ts'
 import type { Queue } from './new-jobs.ts'
 import { Run, type RunSettings } from './run.ts'
-import { explained } from './writer.ts'
 
 /** The locks of a worker that is silent for this long expire. */
 const leaseTtlSeconds = 30
@@ -58,6 +57,8 @@ export class Worker {
   /** Handlers that have lost their lock and still run. Each takes a slot from the next lease. */
   #orphanCount = 0
   #hasJoined = false
+  /** The server cannot know the worker before its upgrade, so it is told nothing about slots. */
+  #awaitsUpgrade = false
   #isStopping = false
   #reportedMs = Number.NEGATIVE_INFINITY
 
@@ -78,7 +79,7 @@ export class Worker {
     return this.#ended.promise
   }
 
-  /** Resolves when the server knows the worker. */
+  /** Resolves when the server knows the worker, or has said that it must be upgraded first. */
   start(): Promise<void> {
     const unfollow = this.#follower && this.#queue.client.link.time.testClock?.follow(this.#follower)
     if (unfollow !== undefined) void this.ended.then(unfollow)
@@ -110,7 +111,7 @@ export class Worker {
     await Promise.all(Array.from(this.#held.values(), ({ reported }) => reported))
     const lease = this.#lease
     if (lease === undefined || this.#over.signal.aborted) return
-    await this.#persist(() => this.#slotsOf(lease, true))
+    if (!this.#awaitsUpgrade) await this.#persist(() => this.#slotsOf(lease, true))
     await lease.release().catch(() => undefined)
   }
 
@@ -137,13 +138,31 @@ export class Worker {
         })
       } catch (error) {
         if (isQuorateError(error, 'lease-not-found')) this.#lose(this.#lease, error)
-        problemSinceMs ??= link.time.monotonicMs()
-        const lastedMs = this.#noteProblem(error, problemSinceMs)
-        if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs))
-          return this.#end(explained(error))
+        if (awaitsUpgrade(error) && (!this.#hasJoined || this.#awaitsUpgrade)) {
+          problemSinceMs = undefined
+          this.#awaitUpgrade(error)
+        } else {
+          problemSinceMs ??= link.time.monotonicMs()
+          const lastedMs = this.#noteProblem(error, problemSinceMs)
+          if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs)) return this.#end(error)
+        }
         await sleep(link.time, backoffMs(retries, failureCount, randomUnit(link.entropy)), signal)
       }
     }
+  }
+
+  /** `work` resolves, because a program that does not get ready could hold up the upgrade of the other nodes. */
+  #awaitUpgrade(cause: QuorateError): void {
+    if (this.#awaitsUpgrade) return
+    this.#awaitsUpgrade = true
+    this.#join()
+    const text = `the worker waits until all nodes have this release of Quorate and its queue is migrated (${cause.message})`
+    this.#report(new QuorateError('cluster-version-too-low', text, { cause }), undefined)
+  }
+
+  #join(): void {
+    this.#hasJoined = true
+    this.#joined.resolve()
   }
 
   #use(lease: Lease): void {
@@ -169,6 +188,7 @@ export class Worker {
     const stream = client.port.work(request, {
       // A handler must not get the asynchronous context of the call that has added its job.
       onResponse: AsyncLocalStorage.bind((response) => {
+        this.#awaitsUpgrade = false
         // A change of the slots may have overtaken the request.
         if (isFirst && request.slots !== this.#slots) this.#sendSlots(lease)
         isFirst = false
@@ -190,7 +210,7 @@ export class Worker {
   }
 
   #sendSlots(lease: Lease | undefined): void {
-    if (lease !== undefined) void this.#persist(() => this.#slotsOf(lease, false))
+    if (lease !== undefined && !this.#awaitsUpgrade) void this.#persist(() => this.#slotsOf(lease, false))
   }
 
   #slotsOf(lease: Lease, leaves: boolean): JobOperation {
@@ -223,8 +243,7 @@ export class Worker {
   // ---- runs -------------------------------------------------------------------------------------------------------
 
   #received(lease: Lease, { runs, cancelled, warnings }: WorkResponse): void {
-    this.#hasJoined = true
-    this.#joined.resolve()
+    this.#join()
     for (const message of runs)
       this.#hold(lease, message.run as RunId, this.#isStopping ? undefined : message)
     for (const id of cancelled) {

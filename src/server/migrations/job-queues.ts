@@ -2,7 +2,13 @@
 import { type Entropy, type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type CopiedJob, type CopiedJobs, jobState } from '../../etcd/codec/index.ts'
-import { type JobService, nodeItself, orThrow, topicOfQueue } from '../../etcd/job-service/index.ts'
+import {
+  type JobService,
+  nodeItself,
+  notMigratedText,
+  orThrow,
+  topicOfQueue,
+} from '../../etcd/job-service/index.ts'
 import { jobLimits } from '../../etcd/jobs/index.ts'
 import type { Applied, ConsistentCoreReads, TransactionOperation } from '../../etcd/mvcc/index.ts'
 import type { CommittedPage, CommittedRecord, Topic, TopicBroker } from '../../kafka/broker/index.ts'
@@ -66,8 +72,10 @@ export interface MigratingNode {
   readonly logger: Logger
   readonly group: Pick<Group<Applied>, 'propose' | 'waitApplied'>
   readonly core: ConsistentCoreReads
-  readonly broker: Pick<TopicBroker, 'topic' | 'groupConfiguration' | 'committed' | 'outbox'>
+  readonly broker: Pick<TopicBroker, 'topic' | 'topics' | 'groupConfiguration' | 'committed' | 'outbox'>
   jobs(): Pick<JobService, 'copy' | 'write'>
+  /** Whether the cluster version allows jobs. */
+  isUpgraded(): boolean
 }
 
 /** Adds what a key holds to a copy, and returns about its size. */
@@ -82,8 +90,8 @@ export class JobQueueMigration implements OldQueues {
   readonly #node: MigratingNode
   readonly #leases: SharedLeases
   readonly #stopping = new AbortController()
-  /** These queues had nothing to migrate a moment ago. */
-  readonly #clear = { queues: new Set<string>(), untilMs: 0 }
+  /** These queues had nothing to migrate a moment ago, with these topics. */
+  readonly #clear = { queues: new Set<string>(), untilMs: 0, topics: [] as readonly Topic[] }
   /** The queues without topics whose keys this node is copying. */
   readonly #copying = new Map<string, Promise<void>>()
   /** When the workers of the queues that this node has migrated get further notices. */
@@ -117,14 +125,17 @@ export class JobQueueMigration implements OldQueues {
 
   /** See `JobTopics.migrated`. */
   migrated(queue: string, waitMs: number): Promise<void> | undefined {
-    const { time, core } = this.#node
+    const { time, core, broker } = this.#node
     const clear = this.#clear
     const nowMs = time.monotonicMs()
+    // A restore can bring the topics of an old queue.
+    if (clear.topics !== broker.topics()) clear.untilMs = 0
     if (nowMs < clear.untilMs && clear.queues.has(queue)) return undefined
     if (queue.length > jobLimits.nameLength || this.#stopping.signal.aborted) return undefined
     if (nowMs >= clear.untilMs || clear.queues.size >= clearQueuesMax) {
       clear.queues.clear()
       clear.untilMs = nowMs + clearMs
+      clear.topics = broker.topics()
     }
     const hasTopics = this.topicsOf(queue).length > 0
     if (hasTopics && !this.isMigrated(queue)) return this.#awaitMigration(queue, waitMs)
@@ -145,8 +156,9 @@ export class JobQueueMigration implements OldQueues {
     }
     await this.#node.group.waitApplied(isDone, { timeoutMs: waitMs }).catch((error: unknown) => {
       if (!isQuorateError(error, 'revision-wait-timeout')) throw error
-      const text = `the queue ${queue} of an earlier release is not migrated yet, which begins when all nodes are upgraded`
-      throw new QuorateError('leader-wait-timeout', text)
+      const text = `the queue ${queue} ${notMigratedText}`
+      if (this.#node.isUpgraded()) throw new QuorateError('leader-wait-timeout', text)
+      throw new QuorateError('cluster-version-too-low', `${text}, which begins when all nodes are upgraded`)
     })
   }
 

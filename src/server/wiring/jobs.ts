@@ -37,9 +37,10 @@ export function openJobs(
   const { group } = node
   const { time, entropy, logger } = platform
   const quotaBytes = config.jobsQuotaBytes ?? defaultJobsQuotaBytes
+  const isUpgraded = (): boolean => cluster.clusterVersion.has(jobsClusterVersion)
   const migration = isDataMember
     ? undefined
-    : new JobQueueMigration({ time, entropy, logger, group, core, broker, jobs: () => jobs })
+    : new JobQueueMigration({ time, entropy, logger, group, core, broker, jobs: () => jobs, isUpgraded })
   const jobs: JobService = new JobService(
     {
       group,
@@ -59,7 +60,7 @@ export function openJobs(
   )
   parts.add(jobs)
   if (migration === undefined) return jobs
-  const isInCharge = (): boolean => group.isSettledLeader && cluster.clusterVersion.has(jobsClusterVersion)
+  const isInCharge = (): boolean => group.isSettledLeader && isUpgraded()
   const failed = (error: unknown): void => node.fail(error)
   const bridged = { time, logger, catalog: core.catalog, broker, jobs, quotaBytes, isInCharge, failed }
   parts.add(new JobBridge(bridged, parts.add(migration)))
