@@ -10,6 +10,7 @@ import {
   type PartRestore,
   prepareDatabase,
   prepareKeys,
+  prepareOldQueue,
   prepareQueue,
   prepareTopic,
   RedisCalls,
@@ -22,6 +23,7 @@ import {
   readSavedRedis,
   readSavedTopic,
   readStateInStore,
+  requireOwnTopic,
   type SavedPart,
   type SavedState,
   stateInDirectory,
@@ -111,7 +113,8 @@ async function forTopic(...[args, name, options]: Parameters<Connect>): Promise<
   const cluster = await ClusterCalls.open(args)
   return {
     title: `the topic ${name}`,
-    async open(state) {
+    async open(state, scratch) {
+      await requireOwnTopic(state, { name, target: options.target }, scratch)
       const part = await readSavedTopic(state, name)
       return { part, restore: await prepareTopic(cluster, { ...part, ...options }) }
     },
@@ -127,6 +130,7 @@ async function forQueue(...[args, name, options]: Parameters<Connect>): Promise<
     title: `the queue ${name}`,
     async open(state, scratch) {
       const part = await readSavedQueue(state, name, scratch)
+      if ('old' in part) return { part, restore: await prepareOldQueue(cluster, part.old, options) }
       return { part, restore: await prepareQueue(cluster, { ...part, ...options }) }
     },
     close: () => cluster.close(),

@@ -56,5 +56,7 @@ export {
   type RestoredBatch,
   restoredBatchesOf,
   type SavedTopic,
+  type SavedTopicTable,
   savedTopicIds,
+  savedTopicTable,
 } from './saved-topic.ts'

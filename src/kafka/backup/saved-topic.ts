@@ -39,6 +39,26 @@ export function savedTopicIds(rows: readonly BackupRow[]): ReadonlyMap<string, s
   return ids
 }
 
+/** The names and the settings of the topics in a backup. */
+export interface SavedTopicTable {
+  readonly names: readonly string[]
+  topic(name: string): Pick<SavedTopic, 'name' | 'configuration'> | undefined
+  groupConfiguration(group: string): SavedTopic['configuration']
+}
+
+export function savedTopicTable(rows: readonly BackupRow[]): SavedTopicTable {
+  const catalog = catalogOf(rows)
+  return {
+    names: [...savedTopicIds(rows).keys()],
+    topic(name) {
+      const entry = catalog.get(topicPrefix + name)
+      return entry === undefined ? undefined : { name, configuration: JSON.parse(entry).configuration ?? {} }
+    },
+    groupConfiguration: (group) =>
+      JSON.parse(catalog.get(`group-configuration/${group}`) ?? '{}').configuration ?? {},
+  }
+}
+
 /** Returns a topic of a backup, or undefined if the backup lacks it. Error: `data-damaged`. */
 export function findSavedTopic(rows: readonly BackupRow[], name: string): SavedTopic | undefined {
   const catalog = catalogOf(rows)

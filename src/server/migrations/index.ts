@@ -17,5 +17,6 @@
  * Old data that is only read needs no migration. Its decoder is beside the current one: see docs/internals/formats.
  */
 export { JobQueueMigration } from './job-queues.ts'
+export { oldQueueNamedBy, oldTopicSettings, topicsOf as oldTopicsOf } from './old-job-records.ts'
 export { PatternRoleMigration } from './pattern-roles.ts'
 export { addStoreChecksums } from './store-checksums.ts'

@@ -3,7 +3,7 @@ import { crc32c, utf8Encode } from '../../base/util/index.ts'
 import { jobPriority, jobState } from '../../etcd/codec/index.ts'
 import { topicOfQueue } from '../../etcd/job-service/index.ts'
 import { jobLimits, shortened } from '../../etcd/jobs/index.ts'
-import type { Broker, CommittedPage, CommittedRecord, Topic } from '../../kafka/broker/index.ts'
+import type { CommittedPage, CommittedRecord, Topic } from '../../kafka/broker/index.ts'
 import { decodeSharePartition } from '../../kafka/share-groups/index.ts'
 import {
   asDeadLetter,
@@ -20,27 +20,49 @@ const delayedSuffix = `${topicOfQueue('')}.delayed`
 /** The id of a recurring job has the names of its queue and its schedule. */
 const idLengthMax = 2 * jobLimits.textLength + 16
 const countMax = 1e9
+/** A queue has given these settings to its topics. */
+export const oldTopicSettings: Configuration = {
+  'retention.ms': '-1',
+  'segment.bytes': `${16 * 1024 * 1024}`,
+}
 
-export type TopicTable = Pick<Broker, 'topic' | 'groupConfiguration'>
+type Configuration = Readonly<Record<string, string>>
+
+/** The topics of a cluster, or those of a backup. */
+export interface TopicTable<Entry = Topic> {
+  topic(name: string): Entry | undefined
+  groupConfiguration(group: string): Configuration
+}
+
 type Delivery = ReturnType<typeof decodeSharePartition>['deliveries'][number]['delivery']
 
 export function queueOfTopic({ name }: Topic): string | undefined {
   return name.endsWith(delayedSuffix) ? name.slice(0, -delayedSuffix.length) : undefined
 }
 
+/** Returns the queue that could have a topic of this name. */
+export function oldQueueNamedBy(topic: string): string | undefined {
+  return /^(.+)\.jobs(?:\.(?:delayed|high|low|dead))?$/.exec(topic)?.[1]
+}
+
 /**
  * Returns the topics of an old queue in the order in which a job passes through them, or none. Their records will be deleted, so
  * a name is not enough: the topic or its share group must have the settings that the queue has given it.
  */
-export function topicsOf(broker: TopicTable, queue: string): Topic[] {
+export function topicsOf<Entry extends { readonly configuration: Configuration }>(
+  broker: TopicTable<Entry>,
+  queue: string,
+): Entry[] {
   const normal = topicOfQueue(queue)
-  const marked = (name: string, group: string): Topic | undefined => {
+  const marked = (name: string, group: string): Entry | undefined => {
     const topic = broker.topic(name)
     if (topic === undefined) return undefined
-    const { 'retention.ms': retention, 'segment.bytes': segment } = topic.configuration
+    const hasOwnSettings = Object.entries(oldTopicSettings).every(
+      ([key, value]) => topic.configuration[key] === value,
+    )
     const hasOwnGroup =
       broker.groupConfiguration(group)['errors.deadletterqueue.topic.name'] === `${normal}.dead`
-    return hasOwnGroup || (retention === '-1' && segment === `${16 * 1024 * 1024}`) ? topic : undefined
+    return hasOwnGroup || hasOwnSettings ? topic : undefined
   }
   const delayed = marked(queue + delayedSuffix, normal)
   if (delayed === undefined) return []

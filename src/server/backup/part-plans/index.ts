@@ -13,7 +13,7 @@ export {
   planKeys,
 } from './key-plan.ts'
 export { counted, type Plan, type PlanOptions, shownName, sizeText } from './plan.ts'
-export { missingQueueText, planQueue } from './queue-plan.ts'
+export { missingQueueText, planOldQueue, planQueue } from './queue-plan.ts'
 export {
   type DatabaseSurvey,
   databaseName,

@@ -104,6 +104,58 @@ function refusalOf(action: Action, { target, found, bytes }: QueueFacts): string
   )
 }
 
+interface OldQueueFacts {
+  readonly name: string
+  readonly target: string
+  readonly topics: readonly string[]
+  readonly keyCount: number
+  /** Of an earlier run of the same command. */
+  readonly progress: 'none' | 'begun' | 'finished'
+  /** The cluster has other jobs, keys or topics of this queue. */
+  readonly isTaken: boolean
+  readonly replaces: boolean
+  readonly workerCount: number
+  /** The first refusal of the keys or of a topic. */
+  readonly partRefusal: string | undefined
+}
+
+/** Plans the restore of a queue that an earlier release has kept in topics and keys. */
+export function planOldQueue(facts: OldQueueFacts): Plan {
+  const { name, target, topics, keyCount, progress, isTaken, replaces, workerCount, partRefusal } = facts
+  const saved = `format     of an earlier release: ${counted(keyCount, 'key')}, and the topics ${listed(topics)}`
+  const plan = (text: string, refusal: string | undefined, isDone = false): Plan => ({
+    lines: [saved, `target     ${text}`],
+    warnings: [],
+    refusal,
+    isDone,
+  })
+  if (target !== name)
+    return plan(
+      target,
+      'a queue of an earlier release can only get its own name: leave out --as, or use another cluster',
+    )
+  if (progress === 'finished')
+    return plan(
+      `${name} was restored from this state before; to do it again, obliterate the queue first`,
+      undefined,
+      true,
+    )
+  if (isTaken && !replaces)
+    return plan(
+      `${name} exists`,
+      `the queue ${name} exists, or some of its topics or keys do. Give --replace to delete them with its jobs`,
+    )
+  const hasWorkers = replaces && workerCount > 0
+  const refusal = hasWorkers
+    ? `the queue ${name} has ${counted(workerCount, 'worker')}: stop them first`
+    : partRefusal
+  if (progress === 'begun') return plan(`continues the interrupted restore of ${name}`, refusal)
+  const start = isTaken
+    ? `DELETES ${name} with its jobs, schedules, topics and keys first`
+    : `creates ${name}`
+  return plan(`${start}; the cluster migrates it when it is complete`, refusal)
+}
+
 export function missingQueueText(
   name: string,
   { savedAt, names }: { savedAt: string; names: readonly string[] },

@@ -7,10 +7,11 @@
  * 3. No attempt writes a key that an earlier one has delivered. Where it cannot know, it names the key first.
  *
  * Files in reading order: `part-restore`; `topic-restore`; `saved-queue` and `queue-restore`; `saved-keys`, `key-progress` and
- * `key-restore`; `last-names`, `saved-database`, `redis-values`, `redis-calls`, `majority-calls`, `redis-progress` and
- * `redis-restore`. Reasons: docs/internals/design/backups.md.
+ * `key-restore`; `old-queue-restore`; `last-names`, `saved-database`, `redis-values`, `redis-calls`, `majority-calls`,
+ * `redis-progress` and `redis-restore`. Reasons: docs/internals/design/backups.md.
  */
 export { prepareKeys } from './key-restore.ts'
+export { type OldQueue, prepareOldQueue } from './old-queue-restore.ts'
 export type { PartCluster, PartRestore } from './part-restore.ts'
 export { prepareQueue } from './queue-restore.ts'
 export { type ConnectRedis, RedisCalls } from './redis-calls.ts'

@@ -44,7 +44,7 @@ import { type PartCluster, type PartRestore, packed, persistently } from './part
 import { type Digest, nameUnder, type SavedKey, type SavedKeys, sourceOf } from './saved-keys.ts'
 
 /** Prefixes have a character for each byte. */
-interface KeyOptions extends PlanOptions {
+export interface KeyOptions extends PlanOptions {
   readonly saved: SavedKeys
   readonly savedAt: string
   readonly prefix: string

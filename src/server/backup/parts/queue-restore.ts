@@ -36,18 +36,11 @@ export async function prepareQueue(cluster: PartCluster, options: QueueOptions):
   }
   // The topic has the name of the saved queue.
   const end = name === target ? { topicId, positions: saved.positions } : { topicId: '', positions: [] }
-  const noStep: RestoreCommand = {
-    queue: target,
-    source: '',
-    begin: undefined,
-    position: 0,
-    entries: [],
-    end: undefined,
-  }
+  const noStep = noStepOf(target)
   const ask = (step: Partial<RestoreCommand>): Promise<RestoreQueueResponse> =>
     persistently(cluster.time, () => send(cluster, { ...noStep, ...step }))
 
-  const found = await ask({})
+  const found = await inspectQueue(cluster, target)
   const bytes = { all: 0, undelivered: 0 }
   function* content(): Iterable<Uint8Array> {
     yield encodeRestoreCommand({ ...noStep, begin, end })
@@ -91,6 +84,15 @@ export async function prepareQueue(cluster: PartCluster, options: QueueOptions):
     run,
     progress: () => `${restoredCount} of ${counted(numberCount, 'job')} restored`,
   }
+}
+
+/** Returns what the cluster has of a queue. Errors: those of `prepareQueue`. */
+export function inspectQueue(cluster: PartCluster, queue: string): Promise<RestoreQueueResponse> {
+  return persistently(cluster.time, () => send(cluster, noStepOf(queue)))
+}
+
+function noStepOf(queue: string): RestoreCommand {
+  return { queue, source: '', begin: undefined, position: 0, entries: [], end: undefined }
 }
 
 async function send(cluster: PartCluster, step: RestoreCommand): Promise<RestoreQueueResponse> {

@@ -4,6 +4,7 @@ import { concatBytes, emptyBytes, isQuorateError, QuorateError } from '../../../
 import { decodeRestoreTopicResponse, encodeRestoreTopicRequest } from '../../../etcd/codec/index.ts'
 import {
   type PartitionRow,
+  type RestoreAction,
   type RestoredBatch,
   type RestoreResponses,
   type RestoreStep,
@@ -16,11 +17,19 @@ import { baseOffsetOf, lastOffsetOf } from '../../../kafka/codec/index.ts'
 import { type PlanOptions, planTopic, sizeText } from '../part-plans/index.ts'
 import { type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
 
-interface TopicOptions extends PlanOptions {
+export interface TopicOptions extends PlanOptions {
   readonly saved: SavedTopic
   /** Has its records. */
   readonly files: { readonly disk: Disk; readonly directory: string }
   readonly target: string
+  /** Runs while the topic is hidden, in each run. It gets the id of the topic. */
+  afterBegin?(id: string): Promise<void>
+}
+
+interface TopicRestore extends PartRestore {
+  readonly action: RestoreAction
+  /** The id of the topic that has the name of the target now. */
+  readonly foundId: string | undefined
 }
 
 type Position = Pick<WriteStep, 'id' | 'partition' | 'startOffset'>
@@ -32,7 +41,7 @@ const abortedBytes = 100
 const partitionsAtOnce = 4
 
 /** Errors: those of the cluster; `unimplemented` with the remedy. */
-export async function prepareTopic(cluster: PartCluster, options: TopicOptions): Promise<PartRestore> {
+export async function prepareTopic(cluster: PartCluster, options: TopicOptions): Promise<TopicRestore> {
   const { saved, target, onConflict } = options
   const inspect = { step: 'inspect', topic: target, schemaIds: [...saved.schemas.keys()] } as const
   const found = await persistently(cluster.time, () => send(cluster, inspect))
@@ -40,6 +49,8 @@ export async function prepareTopic(cluster: PartCluster, options: TopicOptions):
   const action = restoreActionOf(found.topic, { source: saved.source, replaces })
   const copy = new TopicCopy(cluster, options)
   return {
+    action,
+    foundId: found.topic?.id,
     plan: planTopic({ saved, target, found, action, replaces, room: cluster.rooms.topics }),
     run: () => copy.run(),
     progress: () => `${sizeText(copy.bytes)} of records restored`,
@@ -64,6 +75,7 @@ class TopicCopy {
     const found = await this.#ask({ step: 'begin', ...topic, replaces: onConflict === 'replace' })
     const { id, restore } = found
     if (restore?.isRunning) {
+      await this.#options.afterBegin?.(id)
       // First, because a backup reads the progress of groups before it lists the topics.
       if (target === saved.name) await this.#restoreGroups(id)
       const ends = [...found.ends]

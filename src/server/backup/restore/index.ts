@@ -3,8 +3,9 @@
  *
  * Files in reading order: `checked-backup` fetches and verifies a backup for a `restore-time`. `replayed-backup` adds the
  * increments to its base, through a `file-spool`. `restore` and `restore-member` create the directory of one member.
- * `saved-parts` opens a backup for one part, which `saved-topic`, `saved-jobs`, `saved-prefix` or `saved-redis` reads for
- * `backup/parts`. `warnings` has what the operator is told. `carried-parts` reads the data of offline groups for the next base.
+ * `saved-parts` opens a backup for one part, which `saved-topic`, `saved-jobs` with `saved-old-queue`, `saved-prefix` or
+ * `saved-redis` reads for `backup/parts`. `warnings` has what the operator is told. `carried-parts` reads the data of offline
+ * groups for the next base.
  */
 
 export { withCarriedParts } from './carried-parts.ts'
@@ -12,7 +13,7 @@ export { type CheckedBackup, checkBackup, fetchBackup } from './checked-backup.t
 export { restoreBackup } from './restore.ts'
 export { type NewMember, type RestoredMember, reserveDirectory, restoreMember } from './restore-member.ts'
 export { gapWarning, parseRestoreTime, timeText } from './restore-time.ts'
-export { readSavedQueue } from './saved-jobs.ts'
+export { readSavedQueue, requireOwnTopic } from './saved-jobs.ts'
 export {
   readStateInStore,
   type SavedPart,

@@ -1,4 +1,5 @@
 /** Opens a backup for the restore of one part, and leaves the files of the others alone. */
+import { mkdtemp } from 'node:fs/promises'
 import type { Disk } from '../../../base/io/index.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
@@ -73,13 +74,13 @@ export function incomplete(path: string): QuorateError {
 
 /** Without increments there is no replay. `reached` is called after each one at which a restore can end. */
 export async function replayPart(
-  { manifest, directory, disk, stored }: SavedState,
+  { manifest, directory, stored }: SavedState,
   part: ReplayedPart,
   { begin, reached }: { begin?(replay: Replay): void; reached?(replay: Replay, endedMs: number): void },
 ): Promise<{ readonly replay: Replay | undefined; readonly savedAt: string }> {
   if (stored?.source.addIncrements === undefined) return { replay: undefined, savedAt: manifest.savedAt }
-  await disk.makeDirectory(`${directory}/spool`)
-  const spool = spoolFor(part, new FileSpool(`${directory}/spool`))
+  // One restore can read several parts.
+  const spool = spoolFor(part, new FileSpool(await mkdtemp(`${directory}/spool.`)))
   const replay: Replay = new Replay(spool, (endedMs) => reached?.(replay, endedMs))
   begin?.(replay)
   const { beganMs } = await addPlanned(stored.plan, stored.source, replay)

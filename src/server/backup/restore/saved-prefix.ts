@@ -18,7 +18,11 @@ interface SavedPrefix extends SavedPart {
 }
 
 /** `prefix` has a character for each byte. Errors: `file-not-found`, which says what the backup has; `data-damaged`. */
-export async function readSavedPrefix(state: SavedState, prefix: string): Promise<SavedPrefix> {
+export async function readSavedPrefix(
+  state: SavedState,
+  prefix: string,
+  { mayBeEmpty = false }: { readonly mayBeEmpty?: boolean } = {},
+): Promise<SavedPrefix> {
   const { manifest, directory } = state
   const path = partPaths(directory, manifest.number).keys
   await fetchFile(state, path)
@@ -39,7 +43,8 @@ export async function readSavedPrefix(state: SavedState, prefix: string): Promis
   const digest = (value: Uint8Array): string => hash('sha256', value, 'base64')
   const saved = await withItems((items) => savedKeysIn(items, prefix, digest))
   // It has just read everything.
-  if (saved.keys.size > 0) return { savedAt, saved, prefix, digest, withItems, check: async () => undefined }
+  if (saved.keys.size > 0 || mayBeEmpty)
+    return { savedAt, saved, prefix, digest, withItems, check: async () => undefined }
   const before = increments.findLast(({ revision }) => revision < (saved.deletionRevision ?? 0))
   const { keys } = await withItems((items) => savedKeysIn(items, '', () => ''))
   const found = {

@@ -7,7 +7,9 @@ import {
   findSavedTopic,
   openTopicBackup,
   type SavedTopic,
+  type SavedTopicTable,
   savedTopicIds,
+  savedTopicTable,
   type TopicBackup,
 } from '../../../kafka/backup/index.ts'
 import { partPaths } from '../files/index.ts'
@@ -25,11 +27,8 @@ export async function readSavedTopic(
   state: SavedState,
   name: string,
 ): Promise<SavedPart & { readonly saved: SavedTopic; readonly files: { disk: Disk; directory: string } }> {
-  const { manifest, disk } = state
-  const { directory, list } = partPaths(state.directory, manifest.number).topics
-  if (!(await disk.exists(`${directory}/${list}`))) throw incomplete(`${directory}/${list}`)
-  const base = await openTopicBackup(disk, directory, list)
-  if (base.checksum !== manifest.parts.topics.checksum) throw foreignPartError(`${directory}/${list}`)
+  const { disk } = state
+  const { base, directory } = await openTopics(state)
   const others = [...savedTopicIds(base.rows)].filter(([each]) => each !== name)
   let lastSeenMs: number | undefined
   const part = { kind: 'topic', otherIds: new Set(others.map(([, id]) => id)) } as const
@@ -54,6 +53,24 @@ export async function readSavedTopic(
   const lastSeen = lastSeenMs === undefined ? undefined : timeText(lastSeenMs)
   const names = [...savedTopicIds(rows).keys()]
   throw new QuorateError('file-not-found', missingTopicText(name, { savedAt, names, lastSeen }))
+}
+
+/** Reads the names and the settings of all topics, and no records. Error: `data-damaged`. */
+export async function readTopicTable(state: SavedState): Promise<SavedTopicTable> {
+  const { base, directory } = await openTopics(state)
+  const part = { kind: 'topic', otherIds: new Set(savedTopicIds(base.rows).values()) } as const
+  const { replay } = await replayPart(state, part, {})
+  const place = { disk: state.disk, directory, isWanted: () => false }
+  return savedTopicTable(replay ? await replayedTopics(replay, base.rows, place) : base.rows)
+}
+
+async function openTopics(state: SavedState): Promise<{ base: TopicBackup; directory: string }> {
+  const { manifest, disk } = state
+  const { directory, list } = partPaths(state.directory, manifest.number).topics
+  if (!(await disk.exists(`${directory}/${list}`))) throw incomplete(`${directory}/${list}`)
+  const base = await openTopicBackup(disk, directory, list)
+  if (base.checksum !== manifest.parts.topics.checksum) throw foreignPartError(`${directory}/${list}`)
+  return { base, directory }
 }
 
 function ofTopic({ group, savedMs, topics = {} }: OlderPart, name: string): OlderPart[] {
