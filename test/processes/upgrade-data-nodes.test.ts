@@ -1,5 +1,5 @@
 // A rolling upgrade of a cluster that has grown by data nodes or role processes, with every kind of data, the programs that
-// use it, and a continuous backup.
+// use it, and a continuous backup. Job workers of both builds run throughout.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -116,8 +116,8 @@ for (const { release, growth } of upgrades) {
         assert.deepEqual(found, [expected.get(name)], `${name} at ${node.name}`)
       }
       if (server === n1) {
-        // From here on, workers of both builds share the stream.
-        await newService.startStream()
+        // From here on, workers of both builds share the stream, and the new job worker waits.
+        await newService.start()
         current = newService
         // The majority that is left has one voter of each build.
         await n2.node.end('SIGKILL')
@@ -125,8 +125,8 @@ for (const { release, growth } of upgrades) {
         await n2.node.startReady()
       }
     }
-    await newService.startJobs()
     await progress('while an old program adds jobs for a new worker')
+    assert.equal(newService.reported.filter((text) => text.startsWith('the worker waits')).length, 1)
     addingJobs = newService
     await oldService.stop()
     await progress('after the upgrade')

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { messageOf } from '../../src/base/util/index.ts'
+import type { RunningJob } from '../../src/index.ts'
 import { eventually, planCluster } from '../processes/harness.ts'
 import { previousRelease, releasedBuild, serveAllProtocols } from '../processes/released.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -68,4 +69,76 @@ test(`a worker of ${previousRelease.commit} stops with a message, and the jobs t
   await node.startReady()
   assert.deepEqual([await mails.get('before'), await client.count('mails.jobs/')], [undefined, 0])
   for (const list of ['jobs', 'topic']) assert.doesNotMatch(await runCommand(server, list, 'list'), /mails/)
+})
+
+test(`a job of ${previousRelease.commit} commits once, before or after its copy, and a new worker can start first`, async (t) => {
+  if (isLeftOut(t)) return
+  const node = (await planCluster(t, 1)).node(0)
+  await serveAllProtocols(node)
+  node.build = await releasedBuild(previousRelease)
+  await node.startReady()
+  const oldClient = (await releasedLibrary(previousRelease)).connect(node.endpoint)
+  const client = presentLibrary.connect(node.endpoint)
+  t.after(() => Promise.all([oldClient.close(), client.close()]))
+  const bill = (job: RunningJob<string>, by: string, held?: Promise<void>): Promise<void> =>
+    job.commit(async (keys) => {
+      const earlier = (await keys.getJson<string[]>(`bills/${job.id}`)) ?? []
+      await held
+      keys.putJson(`bills/${job.id}`, [...earlier, by])
+    })
+
+  // The commit of `across` reads its status before the copy, and is sent after it.
+  const ids = ['before', 'across', 'after']
+  const [begun, migrated, fenced] = [
+    new Set<string>(),
+    Promise.withResolvers<void>(),
+    Promise.withResolvers<void>(),
+  ]
+  const outcomes = new Map<string, string>()
+  const old = oldClient.jobs<string>('mails')
+  for (const id of ids) await old.add(id, { id })
+  const handleOld = async (job: RunningJob<string>): Promise<void> => {
+    begun.add(job.id)
+    await (job.id === 'after' ? migrated : fenced).promise
+    const committing = bill(job, 'old', job.id === 'across' ? migrated.promise : undefined)
+    outcomes.set(job.id, await committing.then(() => 'committed', messageOf))
+    await committing
+  }
+  const oldWorker = await old.work(handleOld, { concurrency: ids.length, onError: () => undefined })
+  await eventually('the start of each job', () => begun.size === ids.length || undefined)
+
+  const mails = client.jobs<string>('mails')
+  const [newRuns, reported]: [string[], string[]] = [[], []]
+  const ended = Promise.withResolvers<void>()
+  const handleNew = async (job: RunningJob<string>): Promise<void> => {
+    newRuns.push(job.id)
+    await ended.promise
+    await bill(job, 'new')
+  }
+  const onError = (error: unknown): void => void reported.push(messageOf(error))
+  const worker = await mails.work(handleNew, { concurrency: ids.length, onError })
+
+  await node.stop()
+  node.build = undefined
+  await node.startReady()
+  const isFenced = async () =>
+    (await client.getJson<{ format: number }>('mails.jobs/control/settings'))?.format === 2
+  await eventually('the start of the migration', async () => (await isFenced()) || undefined)
+  fenced.resolve()
+  await eventually('the runs of the new worker', () => newRuns.length >= 2 || undefined, 90_000)
+  migrated.resolve()
+  await eventually('the end of each old commit', () => outcomes.size === ids.length || undefined)
+  ended.resolve()
+  await Promise.all([worker.stop(), oldWorker.stop()])
+
+  assert.equal(outcomes.get('before'), 'committed')
+  for (const id of ['across', 'after']) assert.match(outcomes.get(id) ?? '', newerVersion, id)
+  assert.deepEqual(await Promise.all(ids.map((id) => client.getJson(`bills/${id}`))), [
+    ['old'],
+    ['new'],
+    ['new'],
+  ])
+  for (const id of ids) assert.equal((await mails.get(id))?.state, 'finished', id)
+  assert.deepEqual(newRuns.toSorted(), ['across', 'after'])
+  assert.equal(reported.filter((text) => text.startsWith('the worker waits')).length, 1, reported.join('\n'))
 })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { present } from '../../src/base/util/index.ts'
+import { messageOf, present } from '../../src/base/util/index.ts'
 import type { Client, JobWorker } from '../../src/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import type { StreamWorker } from '../../src/streams.ts'
@@ -170,6 +170,8 @@ export function schemaLoad(t: Context, servers: readonly Server[]): CheckedLoad 
 /** A service that publishes events, counts them in a stream, and runs jobs. Instances of two builds can share the stream. */
 export class Service {
   readonly client: Client
+  /** What its job worker has reported. */
+  readonly reported: string[] = []
   readonly #library: Library
   readonly #finishedJobs: Set<string>
   #stream: StreamWorker | undefined
@@ -201,7 +203,9 @@ export class Service {
   async startJobs(): Promise<void> {
     this.#jobs = await this.client
       .jobs<number>('chores')
-      .work(({ id, data }) => this.#finishedJobs.add(`${id} ${data}`), { onError: () => undefined })
+      .work(({ id, data }) => this.#finishedJobs.add(`${id} ${data}`), {
+        onError: (error) => void this.reported.push(messageOf(error)),
+      })
   }
 
   countedEvents(): Promise<unknown> {

@@ -11,6 +11,7 @@ import {
 import { isThorough } from '../../../test/support/slow.ts'
 import { ByteWriter, crc32c, emptyBytes, utf8Encode } from '../../base/util/index.ts'
 import { jobPriority, jobState } from '../../etcd/codec/index.ts'
+import { recordTransactions } from '../wiring/index.ts'
 
 const [queue, normal] = ['mails', 'mails.jobs']
 const [high, delayed, dead] = [`${normal}.high`, `${normal}.delayed`, `${normal}.dead`]
@@ -197,6 +198,38 @@ test('calls wait until a running job has ended, and that job does not run again'
   assert.deepEqual((await story.list(queue)).map(dataOf), ['next'])
   assert.equal((await inspect(story, 'slow'))?.state, jobState.finished)
   assert.equal((await story.describe(queue))?.isPaused, false)
+})
+
+test('the migration waits for a job whose record is still in the outbox', async () => {
+  const story = await BridgedCluster.start(1)
+  const { putStatuses, reveal } = await planOldQueue(story)
+  const { broker, core, node } = story.node
+  const stalls = (['changed', 'poll'] as const).map((name) =>
+    test.mock.method(broker.outbox, name, () => undefined),
+  )
+  await putStatuses({ pending: {} })
+  const transact = recordTransactions({ outbox: broker.outbox, group: node.group, catalog: core.catalog })
+  const noKeys = { kind: 'transaction', compare: [], success: [], failure: [] } as const
+  const adding = transact(noKeys, [{ topic: normal, ...ownRecord('pending') }], { timeoutMs: 1_000 })
+  await assert.rejects(story.run(adding), { code: 'records-pending' })
+  await reveal()
+  await story.cluster.pass(20_000)
+  assert.deepEqual([await story.storedCount(normal), core.jobs.queue(queue)?.isMigrated], [0, false])
+
+  for (const { mock } of stalls) mock.restore()
+  broker.outbox.changed(undefined)
+  assert.partialDeepStrictEqual(await inspect(story, 'pending'), { state: jobState.waiting, data: 'pending' })
+  assert.deepEqual((await story.list(queue)).map(dataOf), ['pending'])
+  assert.deepEqual(story.events.at(-1)?.fields, { queue, unreadSchedules: 0, statusesWithoutRecord: 0 })
+})
+
+test('a call waits for topics that have appeared just after another call', async () => {
+  const story = await BridgedCluster.start(1)
+  const { reveal } = await planOldQueue(story)
+  await story.append(normal, [recordOf('plain')])
+  assert.equal(await story.describe(queue), undefined)
+  await reveal()
+  assert.equal((await story.describe(queue))?.waiting, 1)
 })
 
 test('a migration that is interrupted after each few entries brings each job once', async () => {
