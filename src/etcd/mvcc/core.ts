@@ -510,8 +510,8 @@ class Core implements ConsistentCore {
     }
   }
 
-  readonly #beforeWrite: BeforeWrite = (table, key, old) => {
-    for (const encoder of this.#snapshots) encoder.beforeWrite(table, key, old)
+  readonly #beforeWrite: BeforeWrite = (table, key, old, isDeletion) => {
+    for (const encoder of this.#snapshots) encoder.beforeWrite(table, key, old, isDeletion)
   }
 
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {

@@ -46,31 +46,34 @@ export interface SnapshotHead {
 interface Section {
   readonly table: StateTable
   readonly kind: number
-  readonly range: KeyRange
-  /** First byte of the row keys, when the table holds more than one kind of row. */
-  readonly prefix?: number
+  /** The rows that are not copied yet. */
+  range: KeyRange
 }
 
 /**
  * Encodes the state as of one applied index while later commands are applied.
  *
  * Records never change. So it is enough to stop at the revision of the snapshot and to pause compaction. Rows of leases,
- * sessions and jobs do change. When a command writes one that is not copied yet, `beforeWrite` saves the old value, which is
- * sent at the end.
+ * sessions and jobs do change. When a command first writes one that is not copied yet, `beforeWrite` saves the old value, which
+ * goes into the next chunk, and the scan skips the row.
+ *
+ * The memory does not grow with the time or the number of commands. Each row of the snapshot is saved at most once, and only
+ * until it is sent. A name is kept only while its row exists and lies ahead of the scan.
  */
 export class SnapshotEncoder {
   readonly #tables: Tables
   /** The revisions between these two must be complete. */
   readonly #complete: Pick<SnapshotHead, 'compactRevision' | 'revision'>
   readonly #gaps = new RevisionGaps()
-  readonly #sections: Section[]
+  #sections: Section[]
+  #areSectionsNarrowed = false
   readonly #out = new ByteWriter(2 * chunkSize)
   #sent = 0
   #items = 0
-  /** Next row of the current section. */
-  #next: Uint8Array | undefined
-  /** Old values of rows that were written since the snapshot began. `pair` is undefined when there was no row. */
-  readonly #before = new Map<string, { table: StateTable; pair: Pair | undefined }>()
+  /** The old values that are not encoded yet. */
+  readonly #saved: (Pair & { readonly kind: number })[] = []
+  /** The names of the rows ahead of the scan that have been written since the snapshot began. */
+  readonly #skipped = new Set<string>()
   #isOver = false
 
   /** With `after`, it has only the records of later revisions, and no other rows. */
@@ -92,19 +95,21 @@ export class SnapshotEncoder {
     this.#item(itemKind.head, emptyBytes, encodeHead(head))
   }
 
-  /** Called before a row is written. */
-  beforeWrite(table: StateTable, key: Uint8Array, old: Uint8Array | undefined): void {
-    if (table === 'revisions' || this.#isCopied(table, key)) return
-    const name = rowName(table, key)
-    if (this.#before.has(name)) return
-    this.#before.set(name, { table, pair: old === undefined ? undefined : { key, value: old } })
+  /** The old values and the names that it has in memory. */
+  get heldCount(): number {
+    return this.#saved.length + this.#skipped.size
   }
 
-  #isCopied(table: StateTable, key: Uint8Array): boolean {
-    const section = this.#sections.find((one) => one.table === table && (one.prefix ?? key[0]) === key[0])
-    if (section === undefined) return true
-    if (section !== this.#sections[0] || this.#next === undefined) return false
-    return compareBytes(key, this.#next) < 0
+  /** Called before a row is written. */
+  beforeWrite(table: StateTable, key: Uint8Array, old: Uint8Array | undefined, isDeletion: boolean): void {
+    if (table === 'revisions') return
+    const section = this.#sections.find((one) => one.table === table && isWithin(one.range, key))
+    if (section === undefined) return
+    const name = rowName(table, key)
+    if (old !== undefined && !this.#skipped.has(name))
+      this.#saved.push({ kind: section.kind, key, value: old })
+    if (isDeletion) this.#skipped.delete(name)
+    else this.#skipped.add(name)
   }
 
   /** Error `data-damaged`: the store has lost a record. */
@@ -122,39 +127,67 @@ export class SnapshotEncoder {
   }
 
   #slice(): number {
+    // It reads the store, so it cannot happen in the constructor, whose callers expect no damage.
+    if (!this.#areSectionsNarrowed)
+      this.#sections = this.#sections.flatMap((section) => this.#narrowed(section))
+    this.#areSectionsNarrowed = true
+    if (this.#saved.length > 0) return this.#savedSlice()
     const section = this.#sections[0]
     if (section === undefined) {
       this.#finish()
       return 0
     }
-    const { table, kind } = section
-    const range = this.#next === undefined ? section.range : { ...section.range, first: this.#next }
-    // Most rows are records, which never change, so the search for old values is skipped.
+    const { table, kind, range } = section
+    // Most rows are records, which never change, so the search for their names is left out.
     const mayChange = table !== 'revisions'
     let rows = 0
     const isOver = this.#tables.scan(table, range, (key, value) => {
       if (!mayChange) {
         this.#gaps.add(revisionOfKey(key), subOfKey(key), recordSize(value) === skipMarkSize)
         this.#item(kind, key, value.subarray(0, recordSize(value)))
-      } else if (this.#before.size === 0 || !this.#before.has(rowName(table, key)))
+      } else if (this.#skipped.size === 0 || !this.#skipped.delete(rowName(table, key)))
         this.#item(kind, key, value)
-      if (++rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize) return true
-      this.#next = keyAfter(key)
+      if (this.#hasRoom(++rows)) return true
+      section.range = { ...range, first: keyAfter(key) }
       return false
     })
-    if (!isOver) return rows
-    this.#sections.shift()
-    this.#next = undefined
+    if (isOver) this.#sections.shift()
     return rows
+  }
+
+  #savedSlice(): number {
+    let rows = 0
+    for (; this.#hasRoom(rows); rows++) {
+      const row = this.#saved.pop()
+      if (row === undefined) break
+      this.#item(row.kind, row.key, row.value)
+    }
+    return rows
+  }
+
+  #hasRoom(rows: number): boolean {
+    return rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize
+  }
+
+  /**
+   * Returns a section for each kind of row, which is the first byte of a key, and ends it after its last row. Jobs have growing
+   * numbers, so later ones lie outside of all sections, and cost nothing.
+   */
+  #narrowed(section: Section): Section[] {
+    if (section.table === 'revisions') return [section]
+    const sections: Section[] = []
+    for (let { range } = section; ;) {
+      const [last] = this.#tables.range(section.table, { ...range, reverse: true, limit: 1 })
+      if (last === undefined) return sections
+      const first = Uint8Array.of(last.key[0] as number)
+      sections.unshift({ ...section, range: { first, end: keyAfter(last.key) } })
+      range = { ...range, end: first }
+    }
   }
 
   #finish(): void {
     // A finished snapshot would release the log, which may have the only other copy of a lost record.
     this.#gaps.check(this.#complete)
-    for (const { table, pair } of this.#before.values()) {
-      if (pair === undefined) continue
-      this.#item(kindOfRow(table, pair.key), pair.key, pair.value)
-    }
     const count = new ByteWriter(8)
     count.u53(this.#items)
     this.#item(itemKind.end, emptyBytes, count.copy())
@@ -185,14 +218,14 @@ export class SnapshotEncoder {
 }
 
 function prefixSection(table: StateTable, kind: number, prefix: number): Section {
-  return { table, kind, prefix, range: prefixRange(Uint8Array.of(prefix)) }
+  return { table, kind, range: prefixRange(Uint8Array.of(prefix)) }
 }
 
-/** Kind of the item for a row that may change. */
-function kindOfRow(table: StateTable, key: Uint8Array): number {
-  if (table === 'leases') return itemKind.lease
-  if (table === 'jobs') return itemKind.job
-  return key[0] === catalogRowsPrefix ? itemKind.catalog : itemKind.session
+function isWithin({ first, end }: KeyRange, key: Uint8Array): boolean {
+  return (
+    (end === undefined || compareBytes(key, end) < 0) &&
+    (first === undefined || compareBytes(key, first) >= 0)
+  )
 }
 
 function keyAfter(key: Uint8Array): Uint8Array {

@@ -52,7 +52,12 @@ export interface DeferredRows {
   ranges(table: TableName, range: KeyRange): Iterator<Pair>[]
 }
 
-export type BeforeWrite = (table: StateTable, key: Uint8Array, old: Uint8Array | undefined) => void
+export type BeforeWrite = (
+  table: StateTable,
+  key: Uint8Array,
+  old: Uint8Array | undefined,
+  isDeletion: boolean,
+) => void
 
 /**
  * All writes to the state go through this class. It maintains `rowCount`, the number of rows, and `contentHash`, the
@@ -116,7 +121,7 @@ export class Tables implements StoreReader {
 
   /** Writes a row and returns its hash. */
   put(table: StateTable, key: Uint8Array, value: Uint8Array, old: Uint8Array | undefined): number {
-    this.beforeWrite?.(table, key, old)
+    this.beforeWrite?.(table, key, old, false)
     const hash = rowHash(table, key, value)
     if (old === undefined) this.#count(table, key, hash, 1)
     else this.#count(table, key, hash - rowHash(table, key, old), 0)
@@ -126,7 +131,7 @@ export class Tables implements StoreReader {
 
   /** Adds a row of `revisions` and returns its `recordHash`. */
   putRevision(key: Uint8Array, row: Uint8Array): number {
-    this.beforeWrite?.('revisions', key, undefined)
+    this.beforeWrite?.('revisions', key, undefined, false)
     const record = recordChecksum(key, row)
     this.#count('revisions', key, scramble(crc32c(row, record, recordSize(row))), 1)
     this.#store.put('revisions', key, row)
@@ -134,7 +139,7 @@ export class Tables implements StoreReader {
   }
 
   delete(table: StateTable, key: Uint8Array, old: Uint8Array): void {
-    this.beforeWrite?.(table, key, old)
+    this.beforeWrite?.(table, key, old, true)
     this.#count(table, key, -rowHash(table, key, old), -1)
     this.#store.delete(table, key)
   }
