@@ -348,6 +348,20 @@ test('a full quota refuses only new jobs, and a drain or a worker makes room', a
   await s.add([large])
 })
 
+test('statuses that have expired leave nothing in the quota', async () => {
+  const s = await Story.start<string>(1, ['--jobs-quota-bytes=1048576'])
+  const { jobs } = s.adder
+  await s.worker('w', () => undefined, { concurrency: 10 })
+  for (let round = 0; round < 6; round++) {
+    // Three rounds would fill the quota.
+    const kept = names(`${round}-`, 50).map((id) => ({ id, data: 'x'.repeat(8_000), keepMs: 1_000 }))
+    await s.complete(jobs.addAll(kept))
+    await s.untilCounts(none)
+    await s.cluster.pass(3_000)
+  }
+  assert.deepEqual((await s.complete(jobs.list('finished'))).jobs, [])
+})
+
 story('addAll keeps the order of its results, and a mistake in any argument adds nothing', async (s) => {
   const { jobs } = s.adder
   const mistakes: [() => Promise<unknown>, RegExp][] = [
