@@ -130,6 +130,11 @@ export class PartitionFiles {
     return this.#repairs.damaged
   }
 
+  /** Counts and logs damage that a transfer has brought. The next read of the segment tries to repair it. */
+  noteDamage(path: string, cause: string): void {
+    this.#repairs.found(path, cause)
+  }
+
   /**
    * Resolves when the changes are durable. Errors: `disk-full`, after which the caller commits the same changes again;
    * `data-damaged` if the files of restored segments do not fit together; those of the disk.

@@ -29,6 +29,10 @@ class Member {
   isWanted = (): boolean => true
   /** Members that can be asked besides the leader. */
   others: readonly Member[] = []
+  /** Until then, this member does not respond to others. The clock is theirs. */
+  absentUntilMs = 0
+  nowMs = 0
+  readonly damagedPaths: string[] = []
   readonly #fetched = new FetchedSegments()
 
   constructor(partition: CompactedPartition) {
@@ -78,14 +82,23 @@ class Member {
         fetched: this.#fetched,
         askLeader,
         replicas: (name, baseOffset) =>
-          this.others.map((other) => replicaOf((request) => other.respond(request), name, baseOffset)),
+          this.others.map((other) => replicaOf((request) => this.#ask(other, request), name, baseOffset)),
         isWanted: () => this.isWanted(),
-        pause: () => Promise.resolve(),
+        pause: async () => {
+          this.nowMs += 1_000
+        },
+        monotonicMs: () => this.nowMs,
+        damaged: (path) => void this.damagedPaths.push(path),
       },
       new Map([[partitionName, snapshot.state.segments]]),
     )
     this.partition.install(snapshot)
     await this.partition.commit(this.files)
+  }
+
+  async #ask(other: Member, request: Uint8Array): Promise<Uint8Array> {
+    if (this.nowMs < other.absentUntilMs) throw new QuorateError('no-leader', 'the member cannot be reached')
+    return await other.respond(request)
   }
 
   async restart(): Promise<void> {
@@ -258,6 +271,23 @@ test('a member that fetches files does not take over the damage of the leader', 
       const { segments } = behind.partition.state
       assert.equal((await behind.files.read(partitionName, segments, 5, 1)).length, 1)
     }
+  }
+})
+
+test('a member waits a minute for an absent replica before it takes the damage of the leader, and then reports it', async () => {
+  const segments = [3, 5].map(
+    (offset) => `${directory}/${partitionName}/${`${offset}`.padStart(20, '0')}.log`,
+  )
+  for (const absentMs of [30_000, Number.POSITIVE_INFINITY]) {
+    const { original: leader, behind } = await createMembers()
+    const healthy = await Member.create(leader.partition.follower())
+    healthy.absentUntilMs = absentMs
+    behind.others = [leader, healthy]
+    for (const segment of segments) leader.machine.rot(segment, { first: 8, end: 9 })
+    await behind.catchUp(leader, (request) => leader.respond(request))
+    assert.equal(behind.nowMs, Math.min(absentMs, 60_000))
+    if (absentMs > 60_000) assert.deepEqual(behind.damagedPaths.toSorted(), segments)
+    else assert.deepEqual([await behind.records(), behind.damagedPaths], ['a=1 b=1 c=1 a= c=2 d=1 e=1', []])
   }
 })
 

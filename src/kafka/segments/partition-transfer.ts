@@ -45,7 +45,8 @@ import {
  * the member begins with the newest segment, and takes an earlier one of its own only if that was compacted as far as the newer
  * ones need.
  *
- * The leader does not check what it sends, so the member does. Batches that are damaged there come from other replicas.
+ * The leader does not check what it sends, so the member does. Batches that are damaged there come from other replicas. The
+ * member waits a limited time for one that does not respond, because the group may need this member for its majority.
  *
  * The leader may delete a segment meanwhile. Then the member notes that, and keeps the files that it has: its own state may still
  * append to them. When the snapshot is installed, they are deleted.
@@ -67,6 +68,8 @@ const partBytes = 256 * 1024
 const partsParallelMax = 8
 /** The attempts to fetch one partition. Each change of the leader makes at most one of them fail. */
 const attemptsMax = 10
+/** How long a member waits for absent replicas that may have what is damaged on the leader. */
+const copyWaitMsMax = 60_000
 
 /** Bytes of a file that another member wants. */
 export interface FilePart {
@@ -157,6 +160,8 @@ export interface PresentSegment {
  * attempt skips them, also if it is for another snapshot. Call `clear` when the state of this member changes its files.
  */
 export class FetchedSegments {
+  /** When the wait for absent replicas ends. It holds for all segments and attempts, until a good copy arrives. */
+  copyDeadlineMs: number | undefined
   readonly #bytes = new Map<string, number>()
 
   add(partition: PartitionName, { baseOffset, bytes }: Segment): void {
@@ -169,6 +174,7 @@ export class FetchedSegments {
 
   clear(): void {
     this.#bytes.clear()
+    this.copyDeadlineMs = undefined
   }
 }
 
@@ -224,6 +230,9 @@ export interface FetchOptions {
   isWanted(): boolean
   /** Resolves after a moment. */
   pause(): Promise<void>
+  monotonicMs(): number
+  /** Called when a file gets damaged bytes, because no replica has sent good ones. */
+  damaged(path: string, cause: string): void
 }
 
 /**
@@ -321,7 +330,9 @@ class PartitionFetch {
       while (place.position < end) {
         const good = await readGood(readLeader, place, { end })
         if (this.#instead !== undefined) return this.#instead
-        const { bytes, nextOffset } = good ?? (await this.#readDamaged(segment, file, place, readLeader))
+        const next = good ?? (await this.#readDamaged(segment, file, place, readLeader))
+        if (next === undefined) continue
+        const { bytes, nextOffset } = next
         await file.write(place.position, [bytes])
         place = { position: place.position + bytes.length, nextOffset }
       }
@@ -336,20 +347,42 @@ class PartitionFetch {
 
   /**
    * The next bytes of a segment that is damaged on the leader: from another member, or what this one had before. If nobody has
-   * them, they stay damaged, and their readers get an error.
+   * them, they stay damaged, and their readers get an error. Undefined: the caller asks again, because a replica may send them later.
    */
   async #readDamaged(
     segment: Segment,
     file: DiskFile,
     place: SegmentPlace,
     readLeader: ReadSegment,
-  ): Promise<{ readonly bytes: Uint8Array; readonly nextOffset: number | undefined }> {
+  ): Promise<{ readonly bytes: Uint8Array; readonly nextOffset: number | undefined } | undefined> {
+    const { fetched, monotonicMs, pause } = this.#options
     const { baseOffset, bytes: end } = segment
+    const silent = new Set(this.#options.replicas(this.#partition, baseOffset))
+    const others = Array.from(silent, (replica) => ({
+      read: async (position: number, bytes: number) => {
+        silent.add(replica)
+        const response = await replica.read(position, bytes)
+        if (response.length > 0) silent.delete(replica)
+        return response
+      },
+    }))
     const own = { read: (position: number, bytes: number) => readUpTo(file, position, bytes) }
-    const replicas = [...this.#options.replicas(this.#partition, baseOffset), own]
-    const good = await readGoodCopy(replicas, place, end)
-    if (good !== undefined) return good
+    const good = await readGoodCopy([...others, own], place, end)
+    if (good !== undefined) {
+      fetched.copyDeadlineMs = undefined
+      return good
+    }
+    if (silent.size > 0) {
+      fetched.copyDeadlineMs ??= monotonicMs() + copyWaitMsMax
+      if (monotonicMs() < fetched.copyDeadlineMs) {
+        await pause()
+        return undefined
+      }
+    }
     const damaged = await readLeader(place.position, end - place.position)
+    if (damaged.length === 0) return undefined
+    const reason = 'the leader has this damage, and no other member has sent a good copy'
+    this.#options.damaged(file.path, damagedAt(file.path, place.position, reason).message)
     // If only the records are damaged, the header still tells where the next batch begins.
     const batch = storedBatchAt(damaged, 0, end - place.position)
     const size = typeof batch === 'string' ? damaged.length : batch.size

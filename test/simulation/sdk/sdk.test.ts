@@ -12,8 +12,11 @@ import { checkSdk } from './check-sdk.ts'
 import { describeSdk } from './sdk-history.ts'
 import { SdkLoad } from './sdk-load.ts'
 
-/** Seeds 26 and 80 catch a publisher that trusts stale metadata. Seeds 5 and 26 have jobs. */
-const seeds = (process.env.SIMULATION_SEED ?? '5,26,49,80').split(',').map(Number)
+/**
+ * Seeds 26 and 80 catch a publisher that trusts stale metadata. Seeds 5 and 26 have jobs. In seed 100, a replica fetches
+ * a damaged file from its leader while the third one is cut off.
+ */
+const seeds = (process.env.SIMULATION_SEED ?? '5,26,49,80,100').split(',').map(Number)
 
 for (const seed of seeds) {
   test(`programs that use the SDK keep its promises under faults, seed ${seed}`, async (t) => {

@@ -150,8 +150,8 @@ export class PartitionGroup {
           fetched.clear()
           return files.commit(changes)
         },
-        complete: (read, isWanted, pace) =>
-          present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched, pace),
+        complete: (...task) =>
+          present(started, 'a started group gets snapshots').#fetchFiles(fetched, ...task),
         discardDeleted: async (lastIndex, isWanted) => {
           if (started !== undefined) await started.#discardDeleted(lastIndex, isWanted)
         },
@@ -428,9 +428,16 @@ export class PartitionGroup {
     }
   }
 
-  #replicas(...[partition, baseOffset]: Parameters<FindReplicas>): ReturnType<FindReplicas> {
+  /** `newer` are replicas that the log of this member may not have yet. */
+  #replicas(
+    partition: PartitionName,
+    baseOffset: number,
+    newer: readonly NodeId[] = [],
+  ): ReturnType<FindReplicas> {
     const { replicas, nodeId } = this.#group
-    const others = [...replicas.voters, ...replicas.learners].filter((id) => id !== nodeId)
+    const others = [...new Set([...replicas.voters, ...replicas.learners, ...newer])].filter(
+      (id) => id !== nodeId,
+    )
     return others.map((id) =>
       replicaOf(
         (request) => this.#group.askReplica(id, request, { timeoutMs: copyTimeoutMs }),
@@ -457,10 +464,11 @@ export class PartitionGroup {
 
   /** Fetches what a received snapshot refers to. `read` passes the chunks of the snapshot. */
   async #fetchFiles(
+    fetched: FetchedSegments,
     read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
     isWanted: () => boolean,
-    fetched: FetchedSegments,
-    pace: ((bytes: number) => Promise<void>) | undefined,
+    pace?: (bytes: number) => Promise<void>,
+    replicas?: readonly NodeId[],
   ): Promise<void> {
     const { disk, time, directory, logger } = this.#options
     const received = new EventLog({ recentBytesMax: 0, appended: () => undefined })
@@ -484,10 +492,12 @@ export class PartitionGroup {
           await pace?.(response.length)
           return response
         },
-        replicas: (partition, baseOffset) => this.#replicas(partition, baseOffset),
+        replicas: (partition, baseOffset) => this.#replicas(partition, baseOffset, replicas),
         fetched,
         isWanted,
         pause: () => sleep(time, pauseMs),
+        monotonicMs: () => time.monotonicMs(),
+        damaged: (path, cause) => this.#files.noteDamage(path, cause),
       },
       wanted,
     )

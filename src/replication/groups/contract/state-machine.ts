@@ -1,5 +1,5 @@
 import type { Protocol } from '../../../base/io/index.ts'
-import type { Steps } from '../../../base/util/index.ts'
+import type { NodeId, Steps } from '../../../base/util/index.ts'
 import type { StoredPart } from '../../wal/index.ts'
 
 /** A committed command for the state machine. */
@@ -144,7 +144,7 @@ export interface GroupFiles<Changes> {
   /**
    * Fetches what the received snapshot refers to and this node lacks. `read` passes the chunks of the snapshot. The node may
    * start from this snapshot as soon as this resolves, so the data must be durable. `fetched` is awaited after each part,
-   * and sets the pace of a move.
+   * and sets the pace of a move. `replicas` are those of the snapshot, which the log of this node may not have.
    *
    * Ends with an error soon after `isWanted` has become false. Other errors: those of `Group.askLeader`, `disk-full`. The leader
    * then offers a snapshot again.
@@ -153,6 +153,7 @@ export interface GroupFiles<Changes> {
     read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
     isWanted: () => boolean,
     fetched?: (bytes: number) => Promise<void>,
+    replicas?: readonly NodeId[],
   ): Promise<void>
   /**
    * Frees the space of data that the leader has deleted, before this replica has the entries that delete it. `lastIndex` is the

@@ -337,8 +337,10 @@ test('a stop closes all files, and the received parts are used after a restart',
 class Fetches {
   readonly waiting: { isWanted(): boolean; succeed(): void; fail(error: Error): void }[] = []
   bytes = 0
+  replicas: readonly bigint[] | undefined
 
-  readonly complete: SnapshotTransferOptions['complete'] = async (read, isWanted) => {
+  readonly complete: SnapshotTransferOptions['complete'] = async (read, isWanted, _, replicas) => {
+    this.replicas = replicas
     await read((chunk) => {
       this.bytes += chunk.length
     })
@@ -353,6 +355,7 @@ test('a snapshot that refers to other data is listed when that is complete, also
   follower.transfer.begin(1n, file.mark)
   await until(() => fetches.waiting.length > 0)
   assert.equal(fetches.bytes, 600_000)
+  assert.deepEqual(fetches.replicas, configuration.voters)
   assert.deepEqual(follower.snapshots.list(), [])
   const restarted = await openSnapshotStore({
     disk: follower.disk,

@@ -296,6 +296,7 @@ export class SnapshotTransfer {
   /** Lists the snapshot when nothing is missing that it refers to. */
   async #complete(pull: Pull, receiver: SnapshotReceiver): Promise<void> {
     const { complete, isNeeded, received, snapshots } = this.#options
+    const { voters, outgoing, learners } = pull.mark.configuration
     pull.isCompleting = complete !== undefined
     const file = await receiver.finish(
       complete &&
@@ -304,6 +305,7 @@ export class SnapshotTransfer {
             read,
             () => !pull.isOver && isNeeded(pull.mark),
             (bytes) => this.#fetched(pull, bytes),
+            [...voters, ...outgoing, ...learners],
           )),
     )
     const isCurrent = this.#pull === pull
