@@ -60,8 +60,9 @@ def at_each_node_in_turn(task):
             task(endpoint)
         except TimeoutError:
             pass  # An idle queue is silent too.
-        except (OSError, http.client.HTTPException) as error:
-            print(f"{endpoint}: {error}", file=sys.stderr)
+        except (OSError, http.client.HTTPException, json.JSONDecodeError, StopIteration) as error:
+            # The last two come from a node that has died within a response.
+            print(f"{endpoint}: {error!r}", file=sys.stderr)
             time.sleep(0.5)
 
 

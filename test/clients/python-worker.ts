@@ -2,6 +2,9 @@
 //   node --test --test-force-exit test/clients/python-worker.ts
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import test from 'node:test'
 import { startJobNodes } from '../../bench/compare/servers.ts'
 import { connect } from '../../src/index.ts'
@@ -48,4 +51,26 @@ test('a worker in Python runs the jobs of a Node program through faults', { time
     first.kill('SIGKILL')
     startWorker()
   })
+})
+
+test('a worker in Python goes on after a response that is cut short', async (t) => {
+  const beginnings = ['', '{"res']
+  const survived = Promise.withResolvers<void>()
+  const server = createServer((request, response) => {
+    const beginning = beginnings.shift()
+    if (beginning === undefined) return survived.resolve()
+    request.resume().on('end', () => {
+      response.writeHead(200, { 'content-length': 100 }).flushHeaders()
+      request.socket.end(beginning)
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const env = { ...process.env, QUORATE_ENDPOINTS: `127.0.0.1:${(server.address() as AddressInfo).port}` }
+  const worker = spawn('python3', ['examples/worker.py'], { env, stdio: 'inherit' })
+  t.after(() => {
+    worker.kill('SIGKILL')
+    server.close()
+  })
+  worker.on('exit', (code) => survived.reject(new Error(`the worker has ended with ${code}`)))
+  await survived.promise
 })
