@@ -347,7 +347,8 @@ class PartitionFetch {
 
   /**
    * The next bytes of a segment that is damaged on the leader: from another member, or what this one had before. If nobody has
-   * them, they stay damaged, and their readers get an error. Undefined: the caller asks again, because a replica may send them later.
+   * them, they stay damaged, and their readers get an error. Undefined: the caller asks again, because a replica may send them
+   * later.
    */
   async #readDamaged(
     segment: Segment,
