@@ -1,16 +1,11 @@
 // The end of a job, when its run has lost the lock or its commit fails. On whole nodes and in virtual time.
 import assert from 'node:assert/strict'
 import { none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { RunningJob, TransactionKeys } from './index.ts'
 
 async function bill(keys: TransactionKeys): Promise<void> {
   keys.putJson('billed', ((await keys.getJson<number>('billed')) ?? 0) + 1)
-}
-
-/** As the manual allows it: `cancelled` means that nothing is left to do. */
-async function commitOnce(job: RunningJob<string>): Promise<void> {
-  await job.commit(bill).catch((error: unknown) => assert.ok(isQuorateError(error, 'cancelled')))
 }
 
 const stateOf = (s: Story<string>): Promise<string | undefined> => s.stateOf('a')
@@ -106,15 +101,28 @@ story('a commit whose response is lost has happened once, and the job does not r
   )
 })
 
-story('a cancelled job whose commit was refused stays cancelled', async (s) => {
-  await s.worker('w', (job) => s.adder.jobs.cancel('a').then(() => commitOnce(job)))
-  await s.complete(s.adder.jobs.add('invoice', { id: 'a' }))
-  await s.untilCounts(none)
-  assert.deepEqual(
-    [await stateOf(s), await s.complete(s.adder.keys.getJson('billed'))],
-    ['cancelled', undefined],
-  )
-})
+story(
+  'a cancelled job whose commit was refused stays cancelled, and so does one with a refused step',
+  async (s) => {
+    const changes: Record<string, (job: RunningJob<string>) => Promise<unknown>> = {
+      commit: (job) => job.commit(bill),
+      commitStep: (job) => job.commitStep('bill', bill),
+      step: (job) => job.step('mail', () => 1),
+      children: (job) => job.children('parts', program.queue('parts'), [{ data: 'part' }]),
+    }
+    const codes: unknown[] = []
+    const { program } = await s.worker('w', async (job): Promise<void> => {
+      await s.adder.jobs.cancel(job.id)
+      await changes[job.id]?.(job).catch((error) => codes.push(error.code))
+    })
+    for (const id of Object.keys(changes)) {
+      await s.complete(s.adder.jobs.add('invoice', { id }))
+      await s.cluster.pass(2_000)
+      assert.deepEqual([id, codes.splice(0), await s.stateOf(id)], [id, ['cancelled'], 'cancelled'])
+    }
+    assert.equal(await s.complete(s.adder.keys.getJson('billed')), undefined)
+  },
+)
 
 story('a job whose end cannot be stored while its lock lasts runs again', async (s) => {
   let runCount = 0
@@ -166,4 +174,16 @@ story('a late call in a commit fails it, although the transaction is still open'
   await s.untilCounts({ ...none, dead: 1 })
   await late
   assert.equal(await s.complete(s.adder.keys.getText('order')), undefined)
+})
+
+story('a call for a job that fails without being awaited fails its transaction', async (s) => {
+  const { jobs, keys, line } = s.adder
+  const refused = keys.runTransaction(async (own) => {
+    line.refusal = new QuorateError('permission-denied', 'the status is secret')
+    own.addJob(jobs, 'invoice', { id: 'a' }).catch(() => {
+      line.refusal = undefined
+    })
+  })
+  await assert.rejects(s.complete(refused), /the status is secret/)
+  assert.equal(await stateOf(s), undefined)
 })

@@ -57,6 +57,8 @@ export class Run implements StepHost {
   /** The error of the last commit that has given up because others kept changing its keys. */
   #conflict: unknown
   #isCommitted = false
+  /** The server has refused a change because the job is cancelled, so the work of the handler is incomplete. */
+  #isRefused = false
   #isAbandoned = false
   #isLost = false
   #isOver = false
@@ -203,7 +205,8 @@ export class Run implements StepHost {
     const run = this.#id
     const isThrown = ending !== 'abandoned' && 'error' in ending
     if (isThrown && !(ending.error instanceof RetryRequest)) this.#settings.report(ending.error, job)
-    if (ending === 'abandoned' || this.#isCommitted) return { kind: 'release', release: run }
+    if (ending === 'abandoned' || this.#isCommitted || this.#isRefused)
+      return { kind: 'release', release: run }
     if ('waits' in ending) return { kind: 'suspend', suspend: { run, waits: ending.waits } }
     // The server may still know the lock, but a handler whose signal has aborted may have returned without doing its work.
     if (this.#isLost) return undefined
@@ -298,16 +301,29 @@ export class Run implements StepHost {
     operationOf: (result: Result) => JobOperation,
   ): Promise<Result> {
     const { client } = this.queue
+    let isSent = false
     try {
       return await client.keys.runTransaction(async (keys) => {
+        isSent = false
         this.requireLock()
         const result = await work(keys)
         this.requireLock()
         TransactionJobs.of(keys as unknown as OpenTransaction, client).operations.push(operationOf(result))
+        isSent = true
         return result
       })
     } catch (error) {
       if (isQuorateError(error, 'conflict')) this.#conflict = error
+      this.#isRefused ||= isSent && isQuorateError(error, 'cancelled')
+      throw error
+    }
+  }
+
+  async write(operation: JobOperation): Promise<void> {
+    try {
+      await this.queue.client.writer.write(operation)
+    } catch (error) {
+      this.#isRefused ||= isQuorateError(error, 'cancelled')
       throw error
     }
   }

@@ -33,6 +33,8 @@ export interface StepHost {
     work: (keys: TransactionKeys) => Promise<Result>,
     operationOf: (result: Result) => JobOperation,
   ): Promise<Result>
+  /** Writes an operation that speaks for the run. */
+  write(operation: JobOperation): Promise<void>
   /** Ends the run. The job sleeps until one of these is done, and its handler then runs again from its start. */
   suspend(waits: readonly JobWait[]): void
 }
@@ -70,7 +72,7 @@ export class Steps {
     if (recorded !== undefined) return await this.#replay(recorded)
     return await this.#during(async () => {
       const step = this.#recordOf(name, await insideStep.run(this, work))
-      await this.#host.queue.client.writer.write({ kind: 'step', step })
+      await this.#host.write({ kind: 'step', step })
       return parsed(step.value)
     })
   }
@@ -158,7 +160,7 @@ export class Steps {
           bytes += growthOfJob(job)
           return at === 0 || bytes <= childBatch.bytesMax
         })
-        await queue.client.writer.write({
+        await this.#host.write({
           kind: 'children',
           children: { run, name, queue: queue.name, total, first, jobs },
         })
