@@ -163,8 +163,9 @@ class Run {
       return
     }
     const before = new Map(this.#tables[0].rows)
-    const results = this.#apply({ operations }, this.#random.chance(0.8))
-    if (results.length === 0 || results[0]?.error !== undefined)
+    const keysHold = this.#random.chance(0.8)
+    const results = this.#apply({ operations }, keysHold)
+    if (!keysHold || results.length === 0 || results[0]?.error !== undefined)
       assert.deepEqual(this.#tables[0].rows, before)
     else
       assert.deepEqual(

@@ -148,6 +148,8 @@ describe('the permissions of a queue', () => {
     await node.jobs('mails').drain()
     const codes = Promise.withResolvers<unknown>()
     await using _ = await client.jobs('mails').work(async (job) => {
+      // The call for children that are accepted does not return in this run.
+      job.signal.addEventListener('abort', () => codes.resolve('the job sleeps'))
       const calls = [
         job.commit(async (keys) => keys.put('salary', '1')),
         job.children('more', client.jobs('others'), [{ data: '' }]),

@@ -6,7 +6,7 @@ import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { crc32c, present, utf8Encode } from '../../base/util/index.ts'
 import { placementChange } from '../../cluster/placement/index.ts'
 import { jobPriority, jobState } from '../../etcd/codec/index.ts'
-import { emptyCopy } from './index.ts'
+import { blankCopy, emptyCopy } from './index.ts'
 
 const [queue, topic] = ['mails', 'mails.jobs']
 const bridge = { kind: 'bridge', bridge: { queue, topicId: '' } } as const
@@ -78,6 +78,20 @@ test('each record becomes one job, in the order of its partition, whenever the l
       found.filter((data) => data?.startsWith(`${partition}/`)),
       values,
     )
+})
+
+test('a copy that comes late or twice adds no job, and leaves the position', async () => {
+  const story = await BridgedCluster.start(1)
+  await story.createTopic(topic)
+  const copy = (expected: number): Promise<boolean> => {
+    const positions = [{ topicId: story.topic(topic).id, partition: 0, expected, offset: expected + 1 }]
+    const jobs = [{ ...blankCopy, job: { ...blankCopy.job, id: `record ${expected}` } }]
+    return story.run(story.node.jobs.copy({ ...emptyCopy(queue), jobs, positions }))
+  }
+  const outcomes: boolean[] = []
+  for (const expected of [0, 0, 1, 0, 3, 2]) outcomes.push(await copy(expected))
+  assert.deepEqual(outcomes, [true, false, true, false, false, true])
+  assert.equal(story.count(queue), 3)
 })
 
 test('a record that cannot be a job becomes a dead letter, and those behind it go on', async () => {
