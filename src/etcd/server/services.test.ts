@@ -346,9 +346,10 @@ test('every method of the services has a path', () => {
   const unary = [...services].filter(([, method]) => method.kind === 'unary').map(([path]) => path)
   const streams = [...services].filter(([, method]) => method.kind === 'stream').map(([path]) => path)
   const backup = ['/quorate.Backup/Open', '/quorate.Backup/Read', '/quorate.Backup/Redis']
-  const others = ['/etcdserverpb.KV/RangeStream', '/v3electionpb.Election/Observe', ...backup]
+  const jobs = ['/quorate.Jobs/Watch', '/quorate.Jobs/Work']
+  const others = ['/etcdserverpb.KV/RangeStream', '/v3electionpb.Election/Observe', ...backup, ...jobs]
   assert.deepEqual(streams.sort(), [keepAlivePath, snapshotPath, watchPath, ...others].sort())
-  assert.equal(unary.length + streams.length, 63)
+  assert.equal(unary.length + streams.length, 72)
 })
 
 test('MoveLeader on a follower fails with the outcome none', async () => {
