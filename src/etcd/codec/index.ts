@@ -230,6 +230,7 @@ export {
   type JobStatus,
   type JobStep,
   type JobWait,
+  type RecordStep,
   type JobWatch,
   type KeyBacklog,
   type KeyLimits,

@@ -1405,18 +1405,20 @@ export function writeFailRun(to: MessageWriter, message: FailRun): void {
   }
 }
 
-/** RecordStep { run RunId=1, name string=2, value string=3 } */
+/** RecordStep { run RunId=1, name string=2, value string=3, isFailed bool=4 } */
 export interface RecordStep {
   readonly run: RunId | undefined
   readonly name: string
   readonly value: string
+  readonly isFailed: boolean
 }
 
-const fieldsOfRecordStep: readonly number[] = [1, 2, 3]
+const fieldsOfRecordStep: readonly number[] = [1, 2, 3, 4]
 export function readRecordStep(reader: MessageReader): RecordStep {
   let run: RunId | undefined
   let name: string = ''
   let value: string = ''
+  let isFailed: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -1432,14 +1434,18 @@ export function readRecordStep(reader: MessageReader): RecordStep {
       case 0x1a:
         value = reader.text()
         break
+      case 0x20:
+        isFailed = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfRecordStep)
     }
   }
-  return { run, name, value }
+  return { run, name, value, isFailed }
 }
 
 export function writeRecordStep(to: MessageWriter, message: RecordStep): void {
+  to.bool(0x20, message.isFailed)
   to.text(0x1a, message.value)
   to.text(0x12, message.name)
   if (message.run !== undefined) {
@@ -1880,7 +1886,7 @@ export function writeJobRun(to: MessageWriter, message: JobRun): void {
 
 /**
  * JobStep { name string=1, kind enum=2, isDone bool=3, timeMs count=4, value optional string=5, total
- * count=6, added count=7, ended count=8 }
+ * count=6, added count=7, ended count=8, isFailed bool=9, rankMs count=10, order count=11 }
  */
 export interface JobStep {
   readonly name: string
@@ -1891,9 +1897,12 @@ export interface JobStep {
   readonly total: number
   readonly added: number
   readonly ended: number
+  readonly isFailed: boolean
+  readonly rankMs: number
+  readonly order: number
 }
 
-const fieldsOfJobStep: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8]
+const fieldsOfJobStep: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]
 export function readJobStep(reader: MessageReader): JobStep {
   let name: string = ''
   let kind: number = 0
@@ -1903,6 +1912,9 @@ export function readJobStep(reader: MessageReader): JobStep {
   let total: number = 0
   let added: number = 0
   let ended: number = 0
+  let isFailed: boolean = false
+  let rankMs: number = 0
+  let order: number = 0
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -1930,14 +1942,26 @@ export function readJobStep(reader: MessageReader): JobStep {
       case 0x40:
         ended = reader.count()
         break
+      case 0x48:
+        isFailed = reader.bool()
+        break
+      case 0x50:
+        rankMs = reader.count()
+        break
+      case 0x58:
+        order = reader.count()
+        break
       default:
         reader.skip(tag, fieldsOfJobStep)
     }
   }
-  return { name, kind, isDone, timeMs, value, total, added, ended }
+  return { name, kind, isDone, timeMs, value, total, added, ended, isFailed, rankMs, order }
 }
 
 export function writeJobStep(to: MessageWriter, message: JobStep): void {
+  to.count(0x58, message.order)
+  to.count(0x50, message.rankMs)
+  to.bool(0x48, message.isFailed)
   to.count(0x40, message.ended)
   to.count(0x38, message.added)
   to.count(0x30, message.total)

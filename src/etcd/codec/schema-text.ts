@@ -304,7 +304,7 @@ message FailRun
   RunId run 1; string error 2; string stack 3; bool is_permanent 4; bool keeps_attempt 5
   optional int64 delay_ms 6; string step 7
 message RecordStep
-  RunId run 1; string name 2; string value 3
+  RunId run 1; string name 2; string value 3; bool is_failed 4
 message AddChildren
   RunId run 1; string name 2; string queue 3; int64 total 4; int64 first 5; repeated NewJob jobs 6
 message SuspendRun
@@ -322,7 +322,7 @@ message JobRun
   repeated RecordHeader headers 7; repeated JobStep steps 8; int64 number 9
 message JobStep
   string name 1; JobStep.Kind kind 2; bool is_done 3; int64 time_ms 4; optional string value 5
-  int64 total 6; int64 added 7; int64 ended 8
+  int64 total 6; int64 added 7; int64 ended 8; bool is_failed 9; int64 rank_ms 10; int64 order 11
 message WatchJobsRequest
   repeated JobWatch add 1; repeated JobWatch remove 2
 message JobWatch

@@ -9,6 +9,7 @@ import {
   encodeDataRow,
   encodeNextRow,
   encodeStepRow,
+  type JobStep,
   jobState,
   type NewJob,
 } from '../codec/index.ts'
@@ -183,14 +184,31 @@ export function setOutcome(
 }
 
 /** Counts a child in the step that has added it. Returns whether all have ended. */
-export function countEnded({ rows, nowMs }: JobState, job: Job, change: 1 | -1): boolean {
+export function countEnded(state: JobState, job: Job, change: 1 | -1): boolean {
+  const { rows } = state
   const key = stepKey(job.parent, job.parentStep)
   const row = present(rows.read(key, decodeStepRow), 'a parent has the step of each child')
   const step = present(row.step, 'the row of a step has it')
   const ended = step.ended + change
   const isDone = ended === step.total
-  rows.set(key, encodeStepRow({ ...row, step: { ...step, ended, isDone, timeMs: isDone ? nowMs : 0 } }))
+  const end = isDone ? doneNow(state, state.jobs.get(job.parent), 'outside') : { isDone, timeMs: 0 }
+  // A step that was done before a restore or a retry keeps its place among the others.
+  const rank = step.rankMs !== 0 && { rankMs: step.rankMs, order: step.order }
+  rows.set(key, encodeStepRow({ ...row, step: { ...step, ended, ...end, ...rank } }))
   return isDone
+}
+
+/**
+ * Returns the fields of a step that is done now. Its rank repeats what the handler has seen: first all that was done when its run
+ * began, then the steps of that run, and only then what has happened outside meanwhile.
+ */
+export function doneNow(
+  state: JobState,
+  { startMs }: Job,
+  where: 'in its run' | 'outside',
+): Pick<JobStep, 'isDone' | 'timeMs' | 'rankMs' | 'order'> {
+  const rankMs = where === 'in its run' ? startMs : Math.max(state.nowMs, startMs + 1)
+  return { isDone: true, timeMs: state.nowMs, rankMs, order: state.next() }
 }
 
 /** Lets a sleeping job run again. */

@@ -310,7 +310,11 @@ class Run {
     }
     if (choice < 0.5) return { kind: 'release', release: run }
     if (choice < 0.55) return { kind: 'progress', progress: { run, value: '1' } }
-    if (choice < 0.62) return { kind: 'step', step: { run, name: random.pick(['one', 'two']), value: '1' } }
+    if (choice < 0.62)
+      return {
+        kind: 'step',
+        step: { run, name: random.pick(['one', 'two']), value: '1', isFailed: choice < 0.6 },
+      }
     if (choice < 0.8 && (flow === undefined || flow.added < flow.total)) {
       const [total, first] = [flow?.total ?? random.between(0, 4), flow?.added ?? 0]
       // The keys of children are their own: a flow whose children queue up behind its parent is refused, or waits for ever.

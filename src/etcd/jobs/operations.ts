@@ -260,7 +260,7 @@ function performOnRun(
     case 'fail':
       return { ...changed, state: failRun(state, job, operation.fail) }
     case 'step':
-      recordStep(state, job, operation.step.name, operation.step.value)
+      recordStep(state, job, operation.step)
       break
     case 'children':
       addChildren(state, job, operation.children)

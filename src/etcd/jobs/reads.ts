@@ -28,7 +28,7 @@ import { shownState } from './operations.ts'
 import { counterEnd, listOf, lists, neverMs, ofQueue, priorities } from './places.ts'
 import { partKey, parts } from './rows.ts'
 import { isOver, type Job, type JobState, type Queue, unlessExpired } from './state.ts'
-import { childAt, stepRowOf, stepsOfJob } from './steps.ts'
+import { childAt, stepRowOf, stepsOfJob, stepsOfRun } from './steps.ts'
 import type { Place } from './tuple-set.ts'
 
 /** A page ends after the job or child with which it has passed this size. */
@@ -318,7 +318,7 @@ export class JobReads {
       )
       const { id, key, scheduledMs } = job
       const run = { queue, worker: worker.lease, lock }
-      const steps = stepsOfJob(state, job)
+      const steps = stepsOfRun(state, job)
       yield {
         lock,
         isOver: false,

@@ -91,7 +91,7 @@ function start(state: JobState, queue: Queue, line: Line, worker: JobWorker): vo
   changeJob(state, job, () => {
     job.state = jobState.running
     job.timeMs = nowMs
-    job.startMs = Math.max(job.startMs, nowMs)
+    job.startMs = Math.max(job.startMs + 1, nowMs)
     job.worker = worker.number
     job.lock = lock
     job.holdsKey ||= limits?.inOrder === true

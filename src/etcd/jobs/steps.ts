@@ -11,6 +11,7 @@ import {
   type JobStep,
   type JobWait,
   jobState,
+  type RecordStep,
   type StepRow,
   stepKind,
 } from '../codec/index.ts'
@@ -19,6 +20,7 @@ import {
   chores,
   countEnded,
   createJob,
+  doneNow,
   enqueue,
   setDue,
   setOutcome,
@@ -35,6 +37,8 @@ import { isOver, type Job, type JobState } from './state.ts'
 
 const kindWords = ['a step', 'a sleep', 'an event', 'children']
 
+const unranked = { isFailed: false, rankMs: 0, order: 0 } as const
+
 export function stepRowOf({ rows }: JobState, job: Job, name: string): StepRow | undefined {
   return job.stepCount === 0 ? undefined : rows.read(stepKey(job.number, name), decodeStepRow)
 }
@@ -48,6 +52,11 @@ export function stepsOfJob({ rows }: JobState, job: Job): JobStep[] {
     return steps.push(isDoneBy(step, job.startMs) ? { ...step, isDone: true } : step) > 0
   })
   return steps
+}
+
+/** Returns the steps for a run. What has happened since its start is for the next one, whenever the worker gets this. */
+export function stepsOfRun(state: JobState, job: Job): JobStep[] {
+  return stepsOfJob(state, job).map((step) => (step.rankMs > job.startMs ? { ...step, isDone: false } : step))
 }
 
 export function childAt({ rows }: JobState, parent: Job, slot: number): JobChild | undefined {
@@ -92,7 +101,16 @@ export function putStep(
 ): JobStep {
   const key = stepKey(job.number, step.name)
   const old = state.rows.table.get(key)
-  const whole = { isDone: false, timeMs: 0, value: undefined, total: 0, added: 0, ended: 0, ...step }
+  const whole = {
+    isDone: false,
+    timeMs: 0,
+    value: undefined,
+    total: 0,
+    added: 0,
+    ended: 0,
+    ...unranked,
+    ...step,
+  }
   state.rows.write(key, encodeStepRow({ step: whole, firstSlot }), old)
   if (old === undefined) job.stepCount++
   job.stepBytes += utf8Encode(step.value ?? '').length
@@ -100,8 +118,8 @@ export function putStep(
 }
 
 /** A job that has come further gets all its attempts again, so that a long one does not die of rare failures. */
-export function recordStep(state: JobState, job: Job, name: string, value: string): void {
-  putStep(state, job, { name, kind: stepKind.value, isDone: true, timeMs: state.nowMs, value })
+export function recordStep(state: JobState, job: Job, { name, value, isFailed }: RecordStep): void {
+  putStep(state, job, { name, kind: stepKind.value, value, isFailed, ...doneNow(state, job, 'in its run') })
   job.forgivenFailures = job.failures
   job.interruptions = 0
   state.jobs.save(job)
@@ -112,9 +130,10 @@ export function sendEvent(state: JobState, job: Job, name: string, value: string
   const old = stepRowOf(state, job, name)?.step
   const isWanted = !isOver(job) || job.state === jobState.dead
   if (!isWanted || (old !== undefined && isDoneBy(old, Math.max(state.nowMs, job.startMs)))) return false
-  putStep(state, job, { name, kind: stepKind.event, isDone: true, timeMs: state.nowMs, value })
+  putStep(state, job, { name, kind: stepKind.event, value, ...doneNow(state, job, 'outside') })
   state.jobs.save(job)
-  if (old !== undefined) wake(state, job)
+  // The job may sleep in a wait that a deploy has since renamed or removed.
+  wake(state, job)
   return true
 }
 
@@ -184,7 +203,7 @@ export function addChildren(state: JobState, parent: Job, given: AddChildren): v
   const firstSlot = old?.firstSlot ?? parent.childCount
   if (old === undefined) parent.childCount += total
   const step = { ...old?.step, name, kind: stepKind.children, total, added: first + jobs.length }
-  putStep(state, parent, total === 0 ? { ...step, isDone: true, timeMs: state.nowMs } : step, firstSlot)
+  putStep(state, parent, total === 0 ? { ...step, ...doneNow(state, parent, 'in its run') } : step, firstSlot)
   state.jobs.save(parent)
   const queue = state.openQueue(given.queue)
   for (const [at, each] of jobs.entries()) {
@@ -203,13 +222,22 @@ export function addChildren(state: JobState, parent: Job, given: AddChildren): v
 
 const pending = { state: jobState.waiting, result: undefined, error: '' } as const
 
-/** Gives a dead letter all its attempts again. If its children have made it fail, a chore first retries those that are dead. */
+/**
+ * Gives a dead letter all its attempts again. A step whose recorded error has made it fail runs again. If its children have made
+ * it fail, a chore first retries those that are dead.
+ */
 export function retryJob(state: JobState, job: Job): void {
   if (isAwaited(state, job)) {
     setOutcome(state, job, pending)
     countEnded(state, job, -1)
   } else job.parent = 0
-  const retriesChildren = stepRowOf(state, job, job.failedStep)?.step?.kind === stepKind.children
+  const failed = stepRowOf(state, job, job.failedStep)?.step
+  const retriesChildren = failed?.kind === stepKind.children
+  if (failed?.isFailed === true) {
+    state.rows.set(stepKey(job.number, failed.name), undefined)
+    job.stepCount--
+    job.stepBytes -= utf8Encode(failed.value ?? '').length
+  }
   changeJob(state, job, () => {
     job.failures = 0
     job.forgivenFailures = 0

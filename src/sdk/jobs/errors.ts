@@ -1,5 +1,6 @@
 /** What a handler has thrown, as text. A program can throw anything, also what has no text. */
-import { messageOf } from '../../base/util/index.ts'
+import { type ErrorCode, messageOf, QuorateError } from '../../base/util/index.ts'
+import { jobLimits, shortened } from '../../etcd/jobs/index.ts'
 
 const causesMax = 8
 /** The fields in which libraries say what has failed. Other fields of HTTP clients hold credentials. */
@@ -30,6 +31,32 @@ function textOfObject(error: Record<string, unknown>): string {
   if (told.length > 0) return told.map((name) => `${name}: ${error[name]}`).join(', ')
   const names = Object.keys(error)
   return names.length === 0 ? '' : `an object with the fields ${names.join(', ')}`
+}
+
+/** Returns the JSON with which a failed step is recorded. */
+export function recordOfError(error: unknown): string {
+  const record: Record<string, unknown> = {}
+  for (const name of tellingFields) {
+    const value = fieldOf(error, name)
+    if (typeof value === 'number') record[name] = value
+    else if (typeof value === 'string') record[name] = shortened(value, jobLimits.errorLength)
+  }
+  record.message ??= shortened(textOf(error), jobLimits.errorLength)
+  return JSON.stringify(record)
+}
+
+export function errorOfRecord(json: string): Error {
+  const { message, ...fields } = JSON.parse(json)
+  if (fields.name === 'QuorateError') return new QuorateError(fields.code as ErrorCode, message)
+  return Object.assign(new Error(message), fields)
+}
+
+function fieldOf(error: unknown, name: string): unknown {
+  try {
+    return Object(error)[name]
+  } catch {
+    return undefined
+  }
 }
 
 /**

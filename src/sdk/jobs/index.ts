@@ -10,7 +10,8 @@
  *
  * Files in reading order: `contract` (the types that programs use), `port` (the server), `jobs` with `options`, `new-jobs` and
  * `shown` (the calls); `client`, `writer` and `failures` (sending); `statuses` and `watch` (waiting); `transaction`; `worker`,
- * `run`, `steps` and `errors`; `takeover` (the topic for producers); `clock-follower` (for the clock of a test cluster).
+ * `run` and `errors`; `steps`, `step-order` and `step-promise`; `takeover` (the topic for producers); `clock-follower` (for the
+ * clock of a test cluster).
  */
 export { JobClient } from './client.ts'
 export type {

@@ -25,7 +25,8 @@ export interface RunSettings extends Pick<WorkOptions<unknown>, 'retryIf' | 'tim
 /** How a handler has ended, or why the worker no longer waits for it. */
 type Ending =
   | { readonly result: unknown }
-  | { readonly error: unknown }
+  /** With `step`, a retry would get the same error from that step. */
+  | { readonly error: unknown; readonly step?: string | undefined }
   | { readonly waits: readonly JobWait[] }
   | 'abandoned'
 
@@ -56,6 +57,7 @@ export class Run implements StepHost {
   #committing: Promise<unknown> | undefined
   /** The error of the last commit that has given up because others kept changing its keys. */
   #conflict: unknown
+  #sleepsIn: readonly JobWait[] | undefined
   #isCommitted = false
   /** The server has refused a change because the job is cancelled, so the work of the handler is incomplete. */
   #isRefused = false
@@ -142,7 +144,10 @@ export class Run implements StepHost {
       },
       commit: (work: (keys: TransactionKeys) => Promise<unknown>, options?: unknown) => {
         refuseOptions('commit', options)
-        return this.#commit(work)
+        return steps().order.add(async () => {
+          const result = await this.#commit(work)
+          return { outcome: () => result }
+        })
       },
       retryAfter: (delayMs: number): Error => new RetryRequest(delay(delayMs, 'retryAfter: the time')),
       step: (name: string, work: () => unknown) => steps().step(name, work),
@@ -170,14 +175,26 @@ export class Run implements StepHost {
       })
     const handle = async (): Promise<unknown> => {
       const result = await handler(job)
-      if (this.#committing !== undefined) await this.#committing
+      if (this.#steps !== undefined && this.#sleepsIn === undefined) await this.#steps.order.finish()
       return result
     }
+    const ended = (ending: Ending): void => {
+      const isAborted =
+        ending !== 'abandoned' && 'error' in ending && ending.error === this.#aborted?.signal.reason
+      if (this.#sleepsIn !== undefined && !isAborted) this.#settings.report(this.#wentOn(), job)
+      settle(ending)
+    }
     handle().then(
-      (result) => settle({ result }),
-      (error: unknown) => settle({ error }),
+      (result) => ended({ result }),
+      (error: unknown) => ended(this.#steps?.causeOf(error) ?? { error }),
     )
     return this.#ending.promise
+  }
+
+  #wentOn(): QuorateError {
+    const names = this.#sleepsIn?.map(({ name }) => name).join(', ')
+    const text = `the handler has gone on while its job sleeps in ${names}; beside an open wait, await other work only in a step`
+    return new QuorateError('invalid-argument', text)
   }
 
   /** The span ends with the run, which can be before the handler returns. */
@@ -196,9 +213,15 @@ export class Run implements StepHost {
   }
 
   suspend(waits: readonly JobWait[]): void {
-    if (this.#committing !== undefined) return void this.#committing.then(() => this.#steps?.suspendIfIdle())
-    this.#ending.resolve({ waits: [...waits] })
+    if (this.#isOver) return
+    this.#sleepsIn = waits
+    this.#ending.resolve({ waits })
     this.#abort(new QuorateError('cancelled', 'the job sleeps, and its handler will run again'))
+  }
+
+  fail(error: unknown): void {
+    this.#ending.resolve({ error })
+    this.#abort(error)
   }
 
   #outcomeOf(ending: Ending, job: RunningJob<unknown>): JobOperation | undefined {
@@ -210,7 +233,7 @@ export class Run implements StepHost {
     if ('waits' in ending) return { kind: 'suspend', suspend: { run, waits: ending.waits } }
     // The server may still know the lock, but a handler whose signal has aborted may have returned without doing its work.
     if (this.#isLost) return undefined
-    if ('error' in ending) return this.#afterError(ending.error, job)
+    if ('error' in ending) return this.#afterError(ending.error, ending.step, job)
     try {
       return this.#finish(ending.result)
     } catch (error) {
@@ -219,14 +242,12 @@ export class Run implements StepHost {
     }
   }
 
-  #afterError(error: unknown, job: RunningJob<unknown>): JobOperation {
+  #afterError(error: unknown, step: string | undefined, job: RunningJob<unknown>): JobOperation {
     if (error instanceof RetryRequest)
       return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
+    if (step !== undefined) return this.#failure(error, { isPermanent: true, step })
     // The job is not to blame if others kept changing the keys of its commit.
     if (error !== undefined && error === this.#conflict) return this.#failure(error, { keepsAttempt: true })
-    const failure = this.#steps?.failure
-    if (failure !== undefined && failure.error === error)
-      return this.#failure(error, { isPermanent: true, step: failure.step })
     const { guarded, retryIf } = this.#settings
     return this.#failure(error, { isPermanent: guarded('retryIf', () => retryIf?.(error, job)) === false })
   }

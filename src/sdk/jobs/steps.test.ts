@@ -240,6 +240,172 @@ story('a commit that fails after a race is retried, and the job does not sleep f
   assert.equal(await resultOf(s), 'please')
 })
 
+/** Work outside of steps, as a request to another system. */
+const detour = (s: Story<string>): Promise<unknown> => s.cluster.scheduler.wait(300)
+
+story('the loser of a race does not put its job to sleep, until the handler awaits it', async (s) => {
+  const races: Record<string, (job: RunningJob<string>) => Promise<unknown>> = {
+    bare: (job) => Promise.race([job.waitForEvent('yes'), job.waitForEvent('no')]),
+    mapped: (job) => Promise.any([job.waitForEvent('yes'), job.sleep('end', dayMs).then(() => 'late')]),
+    unused: async (job) => [job.sleep('later', dayMs), await job.waitForEvent('yes')][1],
+    again: async (job) => {
+      const end = job.sleep('end', 5_000)
+      const answer = await Promise.race([job.waitForEvent('yes'), end])
+      await end
+      return answer
+    },
+  }
+  const errors: unknown[] = []
+  const handler: Handler = async (job) => {
+    const answer = await races[job.id]?.(job)
+    await detour(s)
+    return answer
+  }
+  await deploy(s, handler, { onError: (error) => errors.push(error) })
+  for (const id of Object.keys(races)) {
+    await s.complete(s.adder.jobs.add('', { id }))
+    await s.untilState(id, 'sleeping')
+    await s.complete(s.adder.jobs.sendEvent(id, 'yes', 'please'))
+    assert.equal(await resultOf(s, id), 'please')
+  }
+  assert.deepEqual(errors, [])
+})
+
+story('a handler that goes on while its job sleeps is reported', async (s) => {
+  const errors: unknown[] = []
+  await begin(s, (job) => Promise.race([job.waitForEvent('yes'), detour(s)]), {
+    onError: (error) => errors.push(error),
+  })
+  await s.cluster.pass(2_000)
+  assert.match(String(errors), /the handler has gone on while its job sleeps in yes/)
+})
+
+story('a wait that loses several races wins the same one in each run', async (s) => {
+  let reminderCount = 0
+  await begin(s, async (job) => {
+    const paid = job.waitForEvent('paid')
+    let fee = 0
+    for (let week = 0; !(await Promise.race([paid, job.sleep(`week ${week}`, 10_000)])); week++) {
+      await detour(s)
+      fee += await job.step(`remind ${week}`, () => ++reminderCount && 5)
+    }
+    return fee
+  })
+  await s.cluster.until(() => reminderCount === 4, 'four reminders')
+  await s.cluster.pass(2_000)
+  await s.complete(s.adder.jobs.sendEvent('a', 'paid', true))
+  assert.equal(await resultOf(s), 20)
+})
+
+story('a late event does not beat what has won its race, however that is wrapped', async (s) => {
+  const rivals: Record<string, (job: RunningJob<string>) => Promise<unknown>> = {
+    helper: async (job) => void (await job.sleep('end', 1_000)),
+    all: (job) => Promise.all([job.sleep('end', 1_000), job.sleep('other', 500)]).then(() => undefined),
+    // The event arrives before this step is recorded, and after the run has looked for it.
+    step: (job) => job.step('ask', () => s.adder.jobs.sendEvent(job.id, 'paid', true).then(() => undefined)),
+  }
+  await deploy(s, async (job) => {
+    const isPaid = await Promise.race([job.waitForEvent('paid'), rivals[job.id]?.(job)])
+    await job.sleep('cool off', 10_000)
+    return isPaid ? 'shipped' : 'cancelled'
+  })
+  for (const id of Object.keys(rivals)) {
+    await s.complete(s.adder.jobs.add('', { id }))
+    await s.cluster.pass(5_000)
+    await s.complete(s.adder.jobs.sendEvent(id, 'paid', true))
+    assert.deepEqual([id, await resultOf(s, id)], [id, 'cancelled'])
+  }
+})
+
+story('the error of a step is recorded if the handler goes on after it', async (s) => {
+  const ran: string[] = []
+  const seen: unknown[] = []
+  const charge = (): void => {
+    if (ran.push('charge') === 1) throw Object.assign(new RangeError('declined'), { code: 402, card: '4111' })
+  }
+  await begin(s, async (job) => {
+    try {
+      await job.step('charge', charge)
+    } catch (error) {
+      seen.push({ ...(error as object), text: String(error) })
+      await job.step('cancel', () => ran.push('cancel'))
+      await job.sleep('grace', 1_000)
+      throw error
+    }
+  })
+  await s.untilState('a', 'dead')
+  const copy = { name: 'RangeError', code: 402, text: 'RangeError: declined' }
+  assert.deepEqual(
+    [ran, seen],
+    [
+      ['charge', 'cancel'],
+      [copy, copy],
+    ],
+  )
+
+  await s.complete(s.adder.jobs.retryDeadLetters())
+  await s.untilState('a', 'finished')
+  assert.deepEqual(ran, ['charge', 'cancel', 'charge'])
+})
+
+story(
+  'retryIf gets what a step has thrown, and a value that cannot be recorded is not made again',
+  async (s) => {
+    const thrown = new RangeError('declined')
+    const asked: unknown[] = []
+    let runCount = 0
+    const work: Record<string, () => unknown> = {
+      a: () => Promise.reject(thrown),
+      b: () => BigInt(++runCount),
+    }
+    await begin(s, (job) => job.step('one', work[job.id] as () => unknown), {
+      retryIf: (error) => asked.push(error) === 0,
+    })
+    await s.complete(s.adder.jobs.add('', { id: 'b' }))
+    for (const id of ['a', 'b']) await s.untilState(id, 'dead')
+    assert.deepEqual([asked.map((error) => error === thrown), runCount], [[true], 1])
+  },
+)
+
+story('a job waits for the calls that its handler has not awaited, and fails with them', async (s) => {
+  const program = s.program('w')
+  const parts = program.queue('parts')
+  const count = (job: RunningJob<string>) => async (keys: TransactionKeys) => {
+    await keys.get(job.id)
+    assert.ok(job.attempt > 1)
+    keys.putJson(job.id, job.attempt)
+  }
+  const calls: Record<string, Handler> = {
+    commit: (job) => job.commit(count(job)),
+    commitStep: (job) => job.commitStep('count', count(job)),
+    children: (job) =>
+      job.children(
+        'parts',
+        parts,
+        names('part', 600).map((data) => ({ data })),
+      ),
+  }
+  await s.complete(program.jobs.work((job) => void calls[job.id]?.(job), quiet))
+  for (const id of Object.keys(calls)) {
+    await s.complete(s.adder.jobs.add('', { id }))
+    await s.untilState(id, 'finished')
+  }
+  const { keys } = s.adder
+  const found = await s.complete(
+    Promise.all([keys.getJson('commit'), keys.getJson('commitStep'), parts.counts()]),
+  )
+  assert.deepEqual(found, [2, 2, { ...none, pending: 600 }])
+})
+
+story('any event wakes a job that sleeps in a wait which a deploy has renamed', async (s) => {
+  const old = await begin(s, (job) => job.waitForEvent('ok'))
+  await s.untilState('a', 'sleeping')
+  await s.complete(old.stop())
+  await deploy(s, (job) => job.waitForEvent('approved'))
+  await s.complete(s.adder.jobs.sendEvent('a', 'approved', 'by Ada'))
+  assert.equal(await resultOf(s), 'by Ada')
+})
+
 story('a job with steps goes on to its end before its replacement begins', async (s) => {
   const events: string[] = []
   await begin(s, async (job) => {

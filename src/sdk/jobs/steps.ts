@@ -6,15 +6,18 @@ import {
   type JobRun,
   type JobStep,
   type JobWait,
+  type RecordStep,
   stepKind,
 } from '../../etcd/codec/index.ts'
 import { growthOfJob, jobLimits } from '../../etcd/jobs/index.ts'
 import { booleanValue, invalid, optional, readFields } from '../arguments/index.ts'
 import { traceSend } from '../tracing/index.ts'
 import type { ChildOutcome, TransactionKeys } from './contract.ts'
+import { errorOfRecord, recordOfError } from './errors.ts'
 import { type CheckedJob, checkedJobs, type Queue, queues, traced } from './new-jobs.ts'
 import { callable, delay, jsonOf, shortText, timeout } from './options.ts'
 import { parsed, resultOf, stateNames } from './shown.ts'
+import { type Progress, StepOrder } from './step-order.ts'
 
 /** The children of one operation. */
 const childBatch = { countMax: 250, bytesMax: 512 * 1024 } as const
@@ -37,109 +40,161 @@ export interface StepHost {
   write(operation: JobOperation): Promise<void>
   /** Ends the run. The job sleeps until one of these is done, and its handler then runs again from its start. */
   suspend(waits: readonly JobWait[]): void
+  /** Ends the run as if its handler had thrown. */
+  fail(error: unknown): void
 }
 
-/** A recorded step that the handler has asked for. */
-interface Replay {
-  readonly step: JobStep
-  /** Resolves when the outcomes of its children have arrived, or cannot be read. */
-  readonly loading: Promise<unknown> | undefined
-  resolve(): void
-}
-
-/**
- * The steps of one run. A recorded step returns its value without running. A wait that is not done never settles: when no step is
- * running any more, the run ends, and the job holds no slot.
- */
+/** The steps of one run. A recorded step has its outcome without running. A wait that is not done ends the run. */
 export class Steps {
-  /** The error that a step with failed children has thrown. A retry would get the same one. */
-  failure: { readonly error: unknown; readonly step: string } | undefined
+  readonly order: StepOrder
   readonly #host: StepHost
   readonly #recorded: ReadonlyMap<string, JobStep>
   readonly #usedNames = new Set<string>()
-  readonly #waits: JobWait[] = []
-  #replayed: Replay[] = []
-  #runningCount = 0
+  /** The errors that a retry would get again, each with the name of its step. */
+  readonly #lasting = new Map<unknown, string>()
+  /** What the work of a step has thrown, by the copy that the handler has got. */
+  readonly #thrown = new Map<unknown, unknown>()
+  /** The failed steps that the handler has been told of, and that are not recorded. */
+  readonly #failed: { readonly name: string; readonly error: unknown }[] = []
+  #recordingFailures: Promise<unknown> | undefined
 
   constructor(host: StepHost) {
     this.#host = host
     this.#recorded = new Map(host.message.steps.map((step) => [step.name, step]))
+    this.order = new StepOrder(host.queue.client.link.time, (waits) => this.#suspend(waits))
   }
 
-  async step(name: string, work: () => unknown): Promise<unknown> {
-    callable(work, 'step: the function')
-    const recorded = this.#claim('step', name, stepKind.value)
-    if (recorded !== undefined) return await this.#replay(recorded)
-    return await this.#during(async () => {
+  /** Returns what is behind an error that has left the handler. With `step`, a retry would fail in the same way. */
+  causeOf(error: unknown): { readonly error: unknown; readonly step: string | undefined } {
+    const step = this.#lasting.get(error)
+    if (!this.#thrown.has(error)) return { error, step }
+    const cause = this.causeOf(this.#thrown.get(error))
+    return { error: cause.error, step: step ?? cause.step }
+  }
+
+  step(name: string, work: () => unknown): Promise<unknown> {
+    return this.#step('step', name, work, async () => {
       const step = this.#recordOf(name, await insideStep.run(this, work))
       await this.#host.write({ kind: 'step', step })
-      return parsed(step.value)
+      return step
     })
   }
 
-  async commitStep(name: string, work: (keys: TransactionKeys) => Promise<unknown>): Promise<unknown> {
-    callable(work, 'commitStep: the function')
-    const recorded = this.#claim('commitStep', name, stepKind.value)
-    if (recorded !== undefined) return await this.#replay(recorded)
-    const recordOf = async (keys: TransactionKeys) =>
+  commitStep(name: string, work: (keys: TransactionKeys) => Promise<unknown>): Promise<unknown> {
+    const recordOf = async (keys: TransactionKeys): Promise<RecordStep> =>
       this.#recordOf(name, await insideStep.run(this, work, keys))
-    const { value } = await this.#during(() =>
+    return this.#step('commitStep', name, work, () =>
       this.#host.transact(recordOf, (step) => ({ kind: 'step', step })),
     )
-    return parsed(value)
   }
 
-  #recordOf(name: string, value: unknown): Extract<JobOperation, { kind: 'step' }>['step'] {
-    return {
-      run: this.#host.message.run,
-      name,
-      value: jsonOf(value, `the value of the step ${name}`, jobLimits.valueBytes),
+  /** The first run gets the same copy of a value or an error as the later ones, so that all take the same path. */
+  #step(call: string, name: string, work: unknown, record: () => Promise<RecordStep>): Promise<unknown> {
+    const progress = async (): Promise<Progress<unknown>> => {
+      callable(work, `${call}: the function`)
+      const recorded = this.#claim(call, name, stepKind.value)
+      if (recorded !== undefined) return { recorded, outcome: () => this.#outcomeOf(recorded) }
+      if (this.#recordingFailures !== undefined) await this.#recordingFailures
+      try {
+        const { value } = await record()
+        return { outcome: () => parsed(value) }
+      } catch (thrown) {
+        const error = errorOfRecord(recordOfError(thrown))
+        this.#thrown.set(error, thrown)
+        throw error
+      }
     }
-  }
-
-  async sleep(name: string, givenMs: number): Promise<void> {
-    const delayMs = delay(givenMs, 'sleep: the time')
-    const recorded = this.#claim('sleep', name, stepKind.sleep)
-    await (recorded?.isDone ? this.#replay(recorded) : this.#wait({ name, kind: stepKind.sleep, delayMs }))
-  }
-
-  async waitForEvent(name: string, options: unknown): Promise<unknown> {
-    const { timeoutMs } = readFields('waitForEvent', options, { timeoutMs: optional(timeout) })
-    const recorded = this.#claim('waitForEvent', name, stepKind.event)
-    const delayMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : timeoutMs && Math.ceil(timeoutMs)
-    return await (recorded?.isDone
-      ? this.#replay(recorded)
-      : this.#wait({ name, kind: stepKind.event, delayMs }))
-  }
-
-  async children(name: string, given: object, jobs: unknown, options: unknown): Promise<unknown[]> {
-    const { settled } = readFields('children', options, { settled: booleanValue })
-    const queue = queues.get(given)
-    if (queue?.client !== this.#host.queue.client)
-      throw invalid('children needs a result of jobs() of the same node or client as its second argument')
-    const recorded = this.#claim('children', name, stepKind.children)
-    if (recorded === undefined || recorded.added < recorded.total) {
-      const checked = checkedJobs(queue, 'children', jobs)
-      await this.#during(() => this.#addChildren(name, queue, checked, recorded?.added ?? 0))
-      if (checked.length === 0) return []
-    }
-    if (recorded?.isDone !== true)
-      return await this.#wait({ name, kind: stepKind.children, delayMs: undefined })
-    let children: JobChild[] | undefined
-    const reading = this.#during(async () => {
-      children = await this.#readChildren(recorded)
+    return this.order.add(progress, (error) => {
+      if (this.#thrown.has(error)) this.#failed.push({ name, error })
     })
-    await this.#replay(recorded, Promise.allSettled([reading]))
-    // One more `await` on the way to the result would let a later step win a race.
-    if (children === undefined) await reading
+  }
+
+  #outcomeOf({ name, value, isFailed }: JobStep): unknown {
+    if (!isFailed) return parsed(value)
+    const error = errorOfRecord(value ?? '{}')
+    this.#lasting.set(error, name)
+    throw error
+  }
+
+  #recordOf(name: string, given: unknown): RecordStep {
     try {
-      return (children ?? []).map((child) =>
-        settled ? outcomeOf(child) : resultOf(child, queue.keepsResults),
-      )
+      const value = jsonOf(given, `the value of the step ${name}`, jobLimits.valueBytes)
+      return { run: this.#host.message.run, name, value, isFailed: false }
     } catch (error) {
-      if (isQuorateError(error)) this.failure = { error, step: name }
+      // A retry would repeat the work, and end in the same way.
+      this.#lasting.set(error, '')
       throw error
     }
+  }
+
+  /** The handler goes on after errors of steps, so it has acted on them, and later runs must get them too. */
+  #recordFailures(): void {
+    for (const { name, error } of this.#failed.splice(0)) {
+      this.#lasting.set(error, name)
+      const step = { run: this.#host.message.run, name, value: recordOfError(error), isFailed: true }
+      const writing = this.#host.write({ kind: 'step', step })
+      const all = Promise.all([this.#recordingFailures, writing])
+      this.#recordingFailures = all
+      // The run fails if the record does.
+      void this.order.add(() => all.then(() => ({ outcome: () => undefined })))
+    }
+  }
+
+  #suspend(waits: readonly JobWait[]): void {
+    if (this.#failed.length > 0) this.#recordFailures()
+    // A job that slept without these records would take another path afterwards.
+    else if (this.#recordingFailures === undefined) this.#host.suspend(waits)
+    else
+      this.#recordingFailures.then(
+        () => this.#host.suspend(waits),
+        (error: unknown) => this.#host.fail(error),
+      )
+  }
+
+  sleep(name: string, givenMs: number): Promise<unknown> {
+    return this.order.add(async () =>
+      this.#wait('sleep', { name, kind: stepKind.sleep, delayMs: delay(givenMs, 'sleep: the time') }),
+    )
+  }
+
+  waitForEvent(name: string, options: unknown): Promise<unknown> {
+    return this.order.add(async () => {
+      const { timeoutMs } = readFields('waitForEvent', options, { timeoutMs: optional(timeout) })
+      const delayMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : timeoutMs && Math.ceil(timeoutMs)
+      return this.#wait('waitForEvent', { name, kind: stepKind.event, delayMs })
+    })
+  }
+
+  #wait(call: string, wait: JobWait): Progress<unknown> {
+    const recorded = this.#claim(call, wait.name, wait.kind)
+    return recorded?.isDone ? { recorded, outcome: () => parsed(recorded.value) } : { wait }
+  }
+
+  children(name: string, given: object, jobs: unknown, options: unknown): Promise<unknown[]> {
+    return this.order.add(async (): Promise<Progress<unknown[]>> => {
+      const { settled } = readFields('children', options, { settled: booleanValue })
+      const queue = queues.get(given)
+      if (queue?.client !== this.#host.queue.client)
+        throw invalid('children needs a result of jobs() of the same node or client as its second argument')
+      const recorded = this.#claim('children', name, stepKind.children)
+      if (recorded === undefined || recorded.added < recorded.total) {
+        const checked = checkedJobs(queue, 'children', jobs)
+        if (this.#recordingFailures !== undefined) await this.#recordingFailures
+        await this.#addChildren(name, queue, checked, recorded?.added ?? 0)
+        if (checked.length === 0) return { outcome: () => [] }
+      }
+      if (recorded?.isDone !== true) return { wait: { name, kind: stepKind.children, delayMs: undefined } }
+      const outcome = async (): Promise<unknown[]> => {
+        const children = await this.#readChildren(recorded)
+        try {
+          return children.map((child) => (settled ? outcomeOf(child) : resultOf(child, queue.keepsResults)))
+        } catch (error) {
+          if (isQuorateError(error)) this.#lasting.set(error, name)
+          throw error
+        }
+      }
+      return { recorded, outcome }
+    })
   }
 
   /** A run that ends in between leaves the rest to the next. */
@@ -195,45 +250,8 @@ export class Steps {
     if (recorded === undefined && this.#usedNames.size >= jobLimits.steps)
       throw new QuorateError('request-too-large', `a job can have ${jobLimits.steps} steps`)
     this.#usedNames.add(name)
+    this.#recordFailures()
     return recorded
-  }
-
-  /** Steps that are asked for together resolve in the order in which they were done, so a race keeps its winner. */
-  async #replay(step: JobStep, loading?: Promise<unknown>): Promise<unknown> {
-    await new Promise<void>((resolve) => {
-      if (this.#replayed.push({ step, loading, resolve }) === 1) queueMicrotask(() => void this.#endReplays())
-    })
-    return parsed(step.value)
-  }
-
-  async #endReplays(): Promise<void> {
-    const replayed = this.#replayed.sort((one, other) => one.step.timeMs - other.step.timeMs)
-    this.#replayed = []
-    await Promise.all(replayed.map(({ loading }) => loading))
-    for (const { resolve } of replayed) resolve()
-  }
-
-  async #during<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.#runningCount++
-    try {
-      return await work()
-    } finally {
-      this.#runningCount--
-      void this.suspendIfIdle()
-    }
-  }
-
-  #wait(wait: JobWait): Promise<never> {
-    this.#waits.push(wait)
-    void this.suspendIfIdle()
-    return new Promise(() => undefined)
-  }
-
-  /** The handler first gets a turn, in which it may begin further steps or end. */
-  async suspendIfIdle(): Promise<void> {
-    if (this.#waits.length === 0) return
-    await this.#host.queue.client.link.time.yieldTurn()
-    if (this.#runningCount === 0) this.#host.suspend(this.#waits)
   }
 }
 

@@ -133,9 +133,10 @@ function stepReportOf(step: JobStep): StepReport {
   }
 }
 
-function standingOf({ kind, isDone, value, total, ended }: JobStep): string {
+function standingOf({ kind, isDone, isFailed, value, total, ended }: JobStep): string {
   if (kind === stepKind.children) return `${ended} of ${total} over`
   if (!isDone) return 'not done'
+  if (isFailed) return 'failed'
   return kind === stepKind.event && value === undefined ? 'timed out' : 'done'
 }
 

@@ -130,7 +130,7 @@ function savedJobs(): JobCore {
   jobs.write({ kind: 'fail', fail: { ...retried, run: start('dead'), isPermanent: true } })
   jobs.write({ kind: 'fail', fail: { ...retried, run: start('delayed') } })
   const sleeping = start('sleeping')
-  jobs.write({ kind: 'step', step: { run: sleeping, name: 'charge', value: '"paid"' } })
+  jobs.write({ kind: 'step', step: { run: sleeping, name: 'charge', value: '"paid"', isFailed: false } })
   jobs.write({ kind: 'send', send: { queue, id: 'sleeping', name: 'approved', value: 'true' } })
   wait(sleeping, 'night', stepKind.sleep, 50_000)
   jobs.add(queue, 'sleeping', { keepMs, data: utf8Encode('next') }, true)
