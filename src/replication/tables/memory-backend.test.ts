@@ -61,7 +61,7 @@ test('a commit is invisible until the scheduler ends it', async () => {
   finish()
   assert.deepEqual(backend.get('meta', key), key)
   await commit
-  assert.deepEqual(backend.sizeBytes(), { total: 2, used: 2 })
+  assert.deepEqual(backend.sizeBytes(), { total: 2, used: 2, jobs: 0 })
 })
 
 test('a crash keeps or loses the commit in progress, as the seed decides, and the old object is unusable', async () => {
