@@ -83,7 +83,7 @@ const done: Result = { kind: 'done' }
  */
 export class Applier {
   readonly #parts: ApplierParts
-  /** The time of the entry that is applied. */
+  /** Timestamp of the log entry that is being applied. */
   #timeMs = 0
 
   constructor(parts: ApplierParts) {
@@ -95,7 +95,7 @@ export class Applier {
     return afterSteps(this.#refuseOldAccess(command) ?? this.#performCommand(command), this.#chainResult)
   }
 
-  /** Runs before each command. Returns true if it was the first one after a restore, so that revisions were skipped. */
+  /** Skips revisions if this is the first command after a restore from a backup, and returns whether it did. */
   skipRevisions(timeMs: number): boolean {
     const { applied, catalog, keys } = this.#parts
     if (catalog.get(skipEntryName) === undefined) return false
@@ -195,7 +195,7 @@ export class Applier {
     )
   }
 
-  /** The additions are checked first. They depend only on the catalog, which the transaction does not change. */
+  /** The additions can be checked before the transaction runs, because it does not change the catalog. */
   *#catalogTransaction({ transaction, additions }: Omit<CatalogTransactionCommand, 'kind'>): Steps<Result> {
     const { applied, catalog } = this.#parts
     const command = additionsAt(additions, applied)
@@ -259,7 +259,7 @@ export class Applier {
     return { kind: 'leaseGrant', id, ttlSeconds }
   }
 
-  /** Removes the lease, its keys in byte order and the responses of its session, all in one revision. Its workers end too. */
+  /** Removes the lease, its keys in byte order, its session's responses and its job workers, all in one revision. */
   *#revoke(command: LeaseRevokeCommand): Steps<Result> {
     const { leases, deadlines, keys, sessions } = this.#parts
     const { id } = command
@@ -286,8 +286,8 @@ export class Applier {
   /**
    * Yields the attached keys in byte order. The caller may delete them meanwhile.
    *
-   * The rows of most keys have that order, so they are read in slices. The rows of keys that are longer than a span come first
-   * and in the order of their layers. These keys are listed and sorted as a whole.
+   * The rows of most keys have that order, so they are read in slices. The rows of keys that are longer than `spanSize` come
+   * first, ordered by layer number (key-layers.ts). These keys are listed and sorted as a whole.
    */
   *#attachedInOrder(id: bigint): Generator<Uint8Array, void, void> {
     const { tables } = this.#parts.keys
@@ -338,7 +338,7 @@ export class Applier {
       yield row.value
       const next = skipTo(row.value)
       if (next === undefined) return
-      // The store takes no longer bound than a span.
+      // The bound is cut, because the store limits the size of its keys.
       const skipped = attachmentKey(id, encodeKey(next).subarray(0, spanSize))
       first = compareBytes(skipped, row.key) > 0 ? skipped : boundAfter(row.key)
     }
@@ -385,7 +385,7 @@ export class Applier {
   }
 }
 
-/** Whether clients send such a write. Members need no permission for what they do by themselves. */
+/** Whether the write comes from a client. The writes that members propose by themselves need no permission. */
 function needsPermission(write: WriteCommand): boolean {
   if (write.kind === 'leaseRevoke') return !write.expired
   return write.kind !== 'catalog' && write.kind !== 'leaseCheckpoint'

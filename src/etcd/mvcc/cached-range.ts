@@ -15,7 +15,7 @@ export interface ChunkVisitor {
   readonly sink: RangeSink
   /** Tells whether a chunk with `count` keys belongs to the response as a whole. */
   fits(count: number): boolean
-  /** A chunk with `count` keys went to the sink. */
+  /** Called after a cached chunk with `count` keys went to the sink. */
   sent(count: number): void
 }
 

@@ -20,13 +20,13 @@ import { chainDigest, prefixRange, rowHash, type Tables } from './tables.ts'
 const nameBytesMax = 1_000
 const valueBytesMax = 1024 * 1024
 const changesMax = 1_000
-/** For the names and values of all entries, which are in memory. */
+/** Limit for the names and values of all entries together, because they are in memory. */
 const bytesMax = 64 * 1024 * 1024
 
 /** The entry that changes with every change of users and permissions. */
 export const accessEntryName = 'access'
 
-/** The `accessVersion` of a command that needs no permission. */
+/** Returns the version of the entry `access`, to be sent as a command's `accessVersion`. Undefined: there is no such entry. */
 export function currentAccessVersion(catalog: CatalogReads): number | undefined {
   return catalog.get(accessEntryName)?.version
 }
@@ -68,13 +68,13 @@ export class Catalog implements CatalogReads {
   }
 
   onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void {
-    // Each call adds another function, so that a listener that is added twice is also removed twice.
+    // Each call gets its own wrapper, so that a listener that is added twice must also be removed twice.
     const call = (names: ReadonlySet<string> | undefined): void => listener(names)
     this.#listeners.add(call)
     return () => void this.#listeners.delete(call)
   }
 
-  /** Calls the listeners with what has changed. Runs when the state is whole. */
+  /** Calls the listeners with the names of the changed entries. Must not run in the middle of a command or a restore. */
   notify(): void {
     const names = this.changed
     this.changed = new Set()
@@ -165,7 +165,7 @@ export class Catalog implements CatalogReads {
   }
 }
 
-/** The place of the first entry whose name is not before `name`. */
+/** Returns the index of the first entry whose name is not before `name`. */
 function placeOf(sorted: readonly CatalogEntry[], name: string): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {
@@ -176,7 +176,7 @@ function placeOf(sorted: readonly CatalogEntry[], name: string): number {
   return low
 }
 
-/** The place of a command in the log. It grows from one command to the next, also after a new cluster was forced. */
+/** The position of a command in the log. It grows from one command to the next, also after a new cluster was forced. */
 interface LogPlace {
   readonly term: number
   readonly index: number
@@ -240,7 +240,7 @@ export function encodeCatalogRow(version: number, value: Uint8Array): Uint8Array
   return writer.view()
 }
 
-/** The value shares the memory of the row. */
+/** Decodes a row. The value of the entry shares the memory of `row`. */
 export function decodeCatalogEntry(key: Uint8Array, row: Uint8Array): CatalogEntry {
   const name = utf8Decode(key.subarray(1))
   if (name === undefined) throw new QuorateError('data-damaged', 'the name of a catalog entry is not UTF-8')

@@ -31,9 +31,9 @@ import type {
  *   access    = varint version of the catalog entry `access`
  *   operation = u8 kind | body of the kind
  *
- * The version of a command is the one that brought its form: that of its kind, and at least 3 if it has an access version. A
- * cluster proposes it only when all members know that version, because a member stops at a command that it does not know.
- * This is the newest cluster version of this build. It covers the commands of all groups.
+ * The version of a command is the cluster version that introduced its kind, and at least 3 if it has an access version. A cluster
+ * proposes it only when all members know that version, because a member stops at a command that it does not know.
+ * `clusterVersionMax` is the newest version that this build knows. It covers the commands of all groups.
  */
 export const clusterVersionMax = 7
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
@@ -72,7 +72,7 @@ type CatalogTransaction = Omit<CatalogTransactionCommand, 'kind'>
 /** Upper bound for the size of a put without its key and value. */
 const putHeadBytes = 48
 const usualBytes = 128
-/** Commands live for a short time, until they are copied into their log entry. */
+/** Shared memory for encoded commands. They are short-lived, because their log entry copies them. */
 const slab = new Slab()
 
 export function encodeCommand(command: Command): Uint8Array {
@@ -95,7 +95,7 @@ export function encodeCommand(command: Command): Uint8Array {
   return writer.view()
 }
 
-/** The command version that brought the form of a command. */
+/** Returns the cluster version that introduced commands with this kind and these flags. */
 function versionOf(kind: number, flags: number): number {
   if (kind === kindCode.jobs) return 7
   if (kind === kindCode.deadlineGrant) return 6
@@ -266,7 +266,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
   return accessVersion === undefined ? { session, write } : { session, accessVersion, write }
 }
 
-/** A member needs a build that knows this version to apply the command. */
+/** Returns the cluster version that a member must know to apply the command. */
 export function versionOfCommand(encoded: Uint8Array): number {
   return new ByteReader(encoded).u8()
 }

@@ -39,7 +39,7 @@ interface OldVersion {
  * A reader pins the oldest revision that it reads, and no walk goes beyond it.
  */
 export class Compaction {
-  /** Everything that a compaction at this revision allows to remove is removed. */
+  /** Target of the last finished walk. Everything that a compaction at this revision allows to remove is gone. */
   finishedRevision: number = neverCompacted
   /** The current walk, if any: its target revision and the next row. */
   #walk: { target: number; next: Uint8Array } | undefined
@@ -67,7 +67,6 @@ export class Compaction {
     else this.#pins.set(revision, count - 1)
   }
 
-  /** Whether `step` has something to do. */
   get hasWork(): boolean {
     return this.#walk !== undefined || this.#allowedRevision > this.finishedRevision
   }

@@ -107,7 +107,7 @@ export interface LeaseGrantCommand {
 export interface LeaseRevokeCommand {
   readonly kind: 'leaseRevoke'
   readonly id: LeaseId
-  /** True when the leader found the lease expired. The lease may then be gone already, which is not worth logging. */
+  /** True when the leader found the lease expired. Such a revoke needs no permission, and the lease may be gone already. */
   readonly expired: boolean
 }
 export interface LeaseCheckpointCommand {
@@ -120,8 +120,8 @@ export interface CatalogCommand {
   readonly changes: readonly CatalogChange[]
 }
 /**
- * A transaction that also adds entries to the catalog if its compares hold. Either all of it happens or nothing. So a part of
- * the cluster that reads the catalog can do its share of the transaction afterwards.
+ * A transaction that also adds entries to the catalog if its compares hold, atomically. The entries tell another part of the
+ * cluster what it has to do for the transaction afterwards, such as appending records to topics.
  */
 export interface CatalogTransactionCommand {
   readonly kind: 'catalogTransaction'
@@ -133,7 +133,7 @@ export interface CatalogTransactionCommand {
 export interface JobsWriteCommand {
   readonly kind: 'jobs'
   readonly jobs: JobsCommand
-  /** Its transaction has no `failure`. */
+  /** The changes of keys and catalog, if any. This transaction has no `failure` branch. */
   readonly keys: Omit<CatalogTransactionCommand, 'kind'> | undefined
 }
 export type WriteCommand =
@@ -161,7 +161,7 @@ export interface Command {
    * The version that the catalog entry `access` must have when the command is applied; 0: the entry must not exist. So a write
    * whose permission was checked at that version has no effect after a change of permissions. Error: `access-changed`.
    *
-   * Undefined: there was no such entry. Once there is one, writes of clients need a version.
+   * Undefined: the proposing node saw no such entry. If the entry exists, a client's write without a version is refused.
    */
   readonly accessVersion?: number | undefined
   readonly write: WriteCommand
@@ -184,14 +184,14 @@ export interface RangeSink {
   readonly size: number
   /** Encodes one pair. The memory of the pair is borrowed until this returns. */
   add(pair: KeyValue): void
-  /** Copies the encoded bytes [start, end). `size` had these two values before and after some pairs were added. */
+  /** Returns a copy of the encoded bytes [start, end). Both are earlier values of `size`, so the copy has whole pairs. */
   copy(start: number, end: number): Uint8Array
   /** Appends bytes from an earlier `copy` instead of their pairs. These bytes never change afterwards. */
   addBytes(bytes: Uint8Array): void
 }
 /** Takes the pairs of all ranges of a transaction, one range after the other. */
 export interface TransactionSink extends RangeSink {
-  /** May throw, which ends the transaction. */
+  /** Called after the last pair of each range. An exception ends the transaction. */
   endRange(result: RangeResult): void
 }
 export interface PutResult {
@@ -315,10 +315,10 @@ export interface LeaseInfo {
 
 // ---- history ----------------------------------------------------------------------------------------------
 
-/** The space of replaced and deleted versions since the last compaction, as far as they were measured. */
+/** The space that replaced and deleted versions take since the last compaction, as far as `measureHistory` has read them. */
 export interface HistorySize {
   readonly bytes: number
-  /** The lowest revision at which a compaction leaves about that much or less, or else the newest revision. */
+  /** Returns the lowest revision at which a compaction leaves about `bytes` of history or less, at most the newest revision. */
   revisionKeeping(bytes: number): number
 }
 
@@ -329,7 +329,7 @@ export interface HistorySize {
  * snapshot replaces the state, reads and new watchers fail with `leader-changed`.
  */
 export interface ConsistentCoreReads {
-  /** A long command is paused. Reads of keys see the revision before it, but the keys of a lease may show a part of it. */
+  /** True while a long command is paused. Reads of keys see the revision before it; a lease's keys may show a part of it. */
   readonly isApplying: boolean
   /** Revision of the store. It starts at 1 and grows by one with each command that changes a key. */
   readonly revision: number
@@ -359,18 +359,18 @@ export interface ConsistentCoreReads {
   /** `onReady` is called, synchronously, when a drained stream has output again. */
   openWatchStream(onReady: () => void): WatchStream
   lease(id: LeaseId, nowMs: number): LeaseInfo | undefined
-  /** The same without the keys, of which there can be very many. */
+  /** As `lease`, but without the attached keys, of which there can be very many. */
   leaseTimes(id: LeaseId, nowMs: number): Omit<LeaseInfo, 'keys'> | undefined
   /**
-   * Yields keys that are attached to a lease. After each, it may leave out the later ones below `skipTo(key)`, and all later
-   * ones if that is undefined.
+   * Yields the keys that are attached to a lease. After each key, it may skip ahead to `skipTo(key)`, or stop if that is
+   * undefined.
    */
   leaseKeys(id: LeaseId, skipTo: (key: Uint8Array) => Uint8Array | undefined): Iterable<Uint8Array>
   leaseIds(): readonly LeaseId[]
   /**
-   * Gives a lease its full time from `nowMs` on and returns its seconds, or 0 for an unknown lease. Only for the
-   * leader, after a quorum round that began after the request. Errors that pass: `not-leader` while no deadlines run,
-   * `leader-changed` while a revoke of the lease is in the log.
+   * Gives a lease its full time from `nowMs` on and returns its seconds, or 0 for an unknown lease. Only for the leader, after a
+   * quorum round that began after the request. Retryable errors: `not-leader` while no deadlines run, `leader-changed` while a
+   * revoke of the lease is in the log.
    */
   renewLease(id: LeaseId, nowMs: number): number
   /**
@@ -395,7 +395,7 @@ export interface ConsistentCoreReads {
  * monotonic clock, and never in the state.
  */
 export interface LeaderTasks {
-  /** Starts a new leader. Each lease gets its full time, or what its last checkpoint or its deadline leaves. */
+  /** Starts the lease clocks on a new leader. Each lease gets its full time, or what its last checkpoint or deadline leaves. */
   start(nowMs: number, wallMs?: number): void
   stop(): void
   /** Adds the length of a stall of this process to each lease without a deadline, up to its full time. */

@@ -77,14 +77,14 @@ export interface ConsistentCoreOptions {
   readonly rangeCacheLimits?: RangeCacheLimits
   /** How often the leader writes the remaining time of a long lease to the log. Default: five minutes. */
   readonly leaseCheckpointMs?: number
-  /** A command writes the rows of this many deletions, and defers the others. At least 1. May differ between members. */
+  /** Number of deletions whose rows a command writes at once; it defers the others. At least 1. May differ between members. */
   readonly directDeletesMax?: number | undefined
-  /** For the hash of the ids of jobs. Clients should not know it. May differ between members. */
+  /** Seed of the hash table for job ids. Clients should not know it. May differ between members. */
   readonly hashSeed?: number
 }
 
 const defaultDirectDeletesMax = 8192
-/** What background work may add to each batch for the store. */
+/** Number of operations that background work may add to each batch for the store, even if commands add none. */
 const backgroundOperationsMin = 4096
 
 interface CommandEntry {
@@ -94,7 +94,7 @@ interface CommandEntry {
   readonly command: Uint8Array
 }
 
-/** The position that the state shows. */
+/** The applied position and the digest, as readers see them. */
 interface Shown {
   readonly index: number
   readonly term: number
@@ -124,7 +124,7 @@ export interface ConsistentCore extends ConsistentCoreReads {
   applyNothing(entry: { index: number; term: number }): void
   takeBatch(): { batch: Batch; appliedIndex: number } | undefined
   flushed(): void
-  /** Compaction waits while a snapshot is open. With `after`, it has only the changes of later revisions. */
+  /** Opens a snapshot of the applied state, or only of the changes after revision `after`. Compaction waits while it is open. */
   openSnapshot(after?: number): {
     readonly appliedIndex: number
     readonly appliedTerm: number
@@ -132,35 +132,36 @@ export interface ConsistentCore extends ConsistentCoreReads {
     done(): void
   }
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void }
-  /** The rows of jobs have no history, so a continuous backup collects their changes with this. */
+  /** Returns a tracker that collects the changed rows of jobs for a continuous backup, because these rows have no history. */
   trackJobs(bytesMax: number): JobTracker
-  /** A lease that changes gets a new record. Error: that of a read while a snapshot is installed. */
+  /** Returns all leases. A record never changes, it is replaced. Error: `leader-changed` while a snapshot is being installed. */
   leaseRecords(): readonly LeaseRecord[]
-  /** A test has advanced the wall clock, which the leader otherwise reads only once. */
+  /** Makes the leases with a deadline follow a wall clock that a test has advanced. Otherwise a leader reads it only once. */
   followWallClock(nowMs: number, wallMs: number): void
   maintain(): boolean
   readonly history: HistorySize
   /** Adds a slice of the changes up to `revision` to `history`. Returns false when none is left. Errors: those of a read. */
   measureHistory(revision: number): boolean
-  /** This replica's store has removed everything that a compaction at this revision allows. 0: never compacted. */
+  /** The newest compaction whose old rows this replica's store has removed completely. 0: never compacted. */
   readonly compactionFinishedRevision: number
   /**
-   * Rebuilds in slices what is kept only in memory. Must run first when the store is not empty. Yields progress.
-   * Returns false when the store lacks rows that were written to it. A trusted store is not checked.
+   * Rebuilds in slices what is kept only in memory. Must run first when the store is not empty. Yields progress. Returns false
+   * when the store lacks rows that were written to it. `isTrusted` skips that check.
    */
   load(isTrusted: boolean): Generator<LoadProgress, boolean, void>
-  /** Rebuilds the index of the jobs in slices, which is never saved. Must run too when the store is not empty. */
+  /** Rebuilds the index of the jobs in slices. That index is never saved, so this must run whenever the store is not empty. */
   loadIndexes(): Steps<void>
   /**
-   * Verifies the store in slices while entries are applied, and yields the bytes of each. Returns false if its rows differ from
-   * those that were written, and true if a snapshot replaces them meanwhile. One at a time.
+   * Verifies the store in slices while entries are applied, and yields the number of bytes of each slice. Returns false if the
+   * rows differ from those that were written, and true if they match or a snapshot replaces them meanwhile. Only one scrub may
+   * run at a time.
    */
   scrub(): Generator<number, boolean, void>
   /** Identifies the state in the store. Undefined while applied changes are not yet written there. */
   readonly storedState: Uint8Array | undefined
   /** The key index in chunks, as `load` builds it from the stored state. Nothing may be applied meanwhile. */
   saveKeys(): Iterable<Uint8Array>
-  /** Reads these chunks back instead of `load`. When they are incomplete, the caller runs `load` after all. */
+  /** Loads the chunks of `saveKeys` instead of running `load`. If they are incomplete, the caller runs `load` after all. */
   beginLoadKeys(): { write(chunk: Uint8Array): void; finish(): void }
 }
 
@@ -193,13 +194,13 @@ class Core implements ConsistentCore {
   readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
   /** Defined while a command is paused between two steps: the position before it. Reads see the revision before it, too. */
   #beforePaused: Shown | undefined
-  /** An exception has left a change half done. Nothing is read or stored until a snapshot replaces the state. */
+  /** True after an exception has left a change half done. Nothing is read or stored until a snapshot replaces the state. */
   #isTorn = false
-  /** The next batch has something to write, if only the applied index. */
+  /** True when the next batch has something to write, if only the applied index. */
   #isDirty = false
-  /** The operations of the batch that is being committed. */
+  /** Number of operations in the batch that is being committed. */
   #flushingOperations = 0
-  /** The operations that background work has added to the next batch. */
+  /** Number of operations that background work has added to the next batch. */
   #backgroundOperations = 0
   /** The batch that is being committed, if it comes from a snapshot. */
   #restoredBatch: Batch | undefined
@@ -261,7 +262,7 @@ class Core implements ConsistentCore {
     const sessions = prefixRange(Uint8Array.of(sessionRowsPrefix))
     for (const { key, value } of this.#tables.range('sessions', sessions)) this.#sessions.load(key, value)
     this.catalog.replace(readCatalog(this.#tables))
-    // There is no listener yet. Otherwise the first command would look like a change.
+    // This only resets `changed`, as there is no listener yet. Otherwise the first command would seem to change every entry.
     this.catalog.notify()
   }
 
@@ -321,7 +322,10 @@ class Core implements ConsistentCore {
     return this.#publish(applied)
   }
 
-  /** Watchers continue after `revision` in the next state, because they have not got the events of a failed command. */
+  /**
+   * Marks the state as torn. The revision goes back to `revision`, so that watchers continue there once a snapshot has replaced
+   * the state: they have not got the events of the failed command.
+   */
   #tear(revision: number): void {
     this.#isTorn = true
     this.#keys.revision = revision
@@ -397,7 +401,10 @@ class Core implements ConsistentCore {
     return isSearching || this.#hasBackgroundWork
   }
 
-  /** It waits for the store, so that batches stay small. Its share grows with that of commands, so that it keeps up with them. */
+  /**
+   * Whether deferred deletions or a compaction have work that fits into the next batch. Their share of a batch is limited, so
+   * that batches stay small, and grows with the operations of commands, so that they keep up with them.
+   */
   get #hasBackgroundWork(): boolean {
     if (this.#keys.deferred.count === 0) {
       const isCompacted = this.#compaction.finishedRevision === this.#keys.compactRevision
@@ -659,7 +666,7 @@ class Core implements ConsistentCore {
     }
   }
 
-  /** During a restore, a missing row does not mean that the key, lease or revision does not exist. */
+  /** Throws while the state is incomplete, because a missing row would then look like a key or lease that does not exist. */
   #assertWhole(): void {
     assert(this.#isLoaded, 'the state is loaded before it is read')
     if (this.#applied.isRestoring || this.#isTorn) throw replacedError()

@@ -19,7 +19,7 @@ import {
 } from './rows.ts'
 import type { DeferredRows } from './tables.ts'
 
-/** Keys that one operation has deleted in their order, with the live rows that they had. */
+/** The keys that one operation has deleted, in key order, with the live rows that they had. */
 export interface DeletedRun {
   readonly revision: number
   /** The sub-revision of the first key. Each further key has the next one. */
@@ -37,16 +37,16 @@ const everything = { first: emptyBytes, end: undefined }
  * keys from the key index to here, and later commands go on. Their rows are written in the background. Until then, this
  * class derives their rows in `revisions` and `history` for each read, so no reader can tell the difference.
  *
- * Two kinds of rows are not derived. Those in `history` of a key that is longer than a span are written at once. A row that
- * attaches a deleted key to its lease stays until the key's turn, and readers of such rows skip it.
+ * Two kinds of rows are not derived. Those in `history` of a key that is longer than `spanSize` are written at once. A row that
+ * attaches a deleted key to its lease stays until the rows of that key are written, and readers of such rows skip it.
  */
 export class DeferredDeletes implements DeferredRows {
-  /** The number of keys. */
+  /** Number of keys whose rows are still deferred. */
   count = 0
   /** Oldest first. None is empty. */
   readonly #runs: DeletedRun[] = []
 
-  /** Adds a packed leaf of keys that were deleted from this sub-revision on. `run` is that of the operation's earlier keys. */
+  /** Adds a packed leaf of keys, deleted from sub-revision `sub` on, to `run`, or to a new run if undefined. Returns the run. */
   add(run: DeletedRun | undefined, revision: number, sub: number, packedLeaf: Uint8Array): DeletedRun {
     const target = run ?? { revision, firstSub: sub, count: 0, keys: new KeyIndex() }
     if (run === undefined) this.#runs.push(target)
@@ -111,7 +111,7 @@ function* within(rows: Iterable<Pair>, { first, end }: KeyRange): Generator<Pair
   }
 }
 
-/** Begins at or just before `first`. */
+/** Yields the rows that a run has in `revisions`, beginning at or just before `first`. */
 function* revisionRows(
   { revision, firstSub, keys }: DeletedRun,
   first: Uint8Array,
@@ -123,12 +123,12 @@ function* revisionRows(
     yield { key: revisionKey(revision, sub++), value: tombstoneOf(cursor) }
 }
 
-/** Begins at or just before `first`. */
+/** Yields the rows that a run has in `history`, beginning at or just before `first`. */
 function* historyRows(
   { revision, firstSub, keys }: DeletedRun,
   first: Uint8Array,
 ): Generator<Pair, void, void> {
-  // The two zero bytes end the encoded key with which the row key begins.
+  // A row key begins with an encoded key, which ends with two zero bytes.
   const keyEnd = first.findIndex((byte, at) => byte === 0 && first[at + 1] === 0)
   const lowest = keyEnd < 0 ? first : first.subarray(0, keyEnd + 2)
   const position = keys.count({ first: emptyBytes, end: lowest })

@@ -6,17 +6,17 @@ import type { Operation, TransactionOperation, WriteCommand } from './contract.t
 /** A key or range that a command may change. */
 export interface DescribedChange {
   readonly key: Uint8Array
-  /** As in a delete. Empty: only this key. */
+  /** End of the range, in etcd's notation. Empty: only `key`. */
   readonly rangeEnd: Uint8Array
-  /** Undefined: the command deletes the keys, or keeps their value. */
+  /** The new value. Undefined: the command deletes the keys, or keeps their value. */
   readonly value: Uint8Array | undefined
   readonly isDelete: boolean
-  /** Only if the compares of its transaction do not hold. */
+  /** True for a change in the `failure` branch of a transaction. */
   readonly isOtherwise: boolean
 }
 
 export interface CommandDescription {
-  /** In words, such as "lease grant". */
+  /** The kind of command in words, such as "lease grant". */
   readonly kind: string
   /** Details that the keys do not show, such as "lease 7b, 60 s". */
   readonly text: string

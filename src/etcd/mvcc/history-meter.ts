@@ -3,13 +3,13 @@ import type { KeySpace } from './key-space.ts'
 import { decodeRow, fetchWork, revisionKey, revisionOfKey, sliceWork, workOfBytes } from './rows.ts'
 import { predecessorIn } from './versions.ts'
 
-/** What the store needs for a row besides its value: key, checksum and a place in a page. */
+/** Bytes that the store needs for a row besides its value: key, checksum and a slot in a page. */
 const rowOverheadBytes = 40
-/** The distance between two marks is this part of the history, so their number grows only with its logarithm. */
+/** Two marks are at least this fraction of the measured history apart, so their number grows only with its logarithm. */
 const markShare = 1 / 256
 const markBytesMin = 4096
 
-/** The changes before `revision` have replaced or deleted `bytes`, counted from where the meter began. */
+/** A point of the measurement: the changes before `revision` have replaced or deleted `bytes` since the meter's start. */
 interface Mark {
   readonly revision: number
   readonly bytes: number
@@ -21,7 +21,7 @@ interface Mark {
  */
 export class HistoryMeter implements HistorySize {
   readonly #keys: KeySpace
-  /** In order. The first one is at or before the last compaction. */
+  /** The marks, oldest first. The first one is at or before the last compaction. */
   #marks: [Mark, ...Mark[]] = [{ revision: 0, bytes: 0 }]
   /** The next row to read. */
   #next = revisionKey(0, 0)
@@ -69,7 +69,7 @@ export class HistoryMeter implements HistorySize {
     return !isOver
   }
 
-  /** Begins again, because the rows before `revision` are gone. */
+  /** Restarts the measurement at `revision`, because the rows before it are gone. */
   restart(revision: number): void {
     this.#marks = [{ revision, bytes: 0 }]
     this.#next = revisionKey(revision, 0)

@@ -17,7 +17,7 @@
  * - *Cached chunk*: the encoded pairs of consecutive keys, kept for the next range that reads them.
  * - *Session*: a lease whose holder numbers its requests, so that a retry is not applied twice.
  * - *Catalog*: small named entries that all members share, for the cluster itself. Clients of etcd do not see them. A
- *   transaction can add entries, so that the cluster does the rest of it later.
+ *   transaction can add entries for work that the cluster does afterwards, such as appending records to topics.
  *
  * Invariants:
  * 1. A command that changes a key takes exactly one revision. A refused command, or one without a change, takes none.
@@ -35,7 +35,7 @@
  * 10. Every queue and cache has a limit: responses per session and in total, events in memory, watchers per stream.
  * 11. A cached chunk equals what a read of the store returns. A write to a key first removes the chunk that contains it.
  * 12. A change of the catalog changes nothing that clients of etcd can see. Without entries, the bytes of the state and of
- *     its snapshots are the same as before there was a catalog.
+ *     its snapshots are those of a format that has no catalog.
  * 13. A command with an access version has no effect if permissions have changed since they were checked.
  * 14. A long command may be paused between two steps. Until its end, reads and watchers see the revision before it.
  * 15. A command that throws, as for a damaged row, shows nothing and stores nothing. Reads fail until the next restore.

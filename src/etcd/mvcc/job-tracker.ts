@@ -8,18 +8,18 @@ export interface JobTableRow {
   readonly value: Uint8Array
 }
 
-/** A deleted row has no value. */
+/** Rows that were written. A deleted row has no value. */
 type Written = Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array | undefined }>
 
 /** Keys and values are in Latin-1, which takes less memory than arrays and keeps no larger buffer alive. */
 type Rows = Map<string, string | undefined>
 
-/** What an entry of a map costs besides its texts. */
+/** Bytes that an entry of a `Map` takes besides its two strings. */
 const entryBytes = 80
 const sliceRowsMax = 512
 const sliceBytesMax = 64 * 1024
 
-/** The open trackers of a state. Without any, a write costs nothing. */
+/** The trackers that are collecting writes. Without any, a write costs nothing extra. */
 export type JobTrackers = Set<JobTracker>
 
 /**
@@ -32,7 +32,7 @@ export class JobTracker {
   readonly #tables: Tables
   readonly #assertWhole: () => void
   readonly #bytesMax: number
-  /** The rows before each `cut` that is not released. */
+  /** The rows that `cut` has returned since the last `release`, one map for each call. */
   #cuts: Rows[] = []
   #cutBytes = 0
   #rows: Rows = new Map()
@@ -53,7 +53,7 @@ export class JobTracker {
     return this.#tables.scanWritten('jobs', {}, () => false)
   }
 
-  /** Collects from now on. Error: that of a read while a snapshot is installed. */
+  /** Drops what was collected, and collects from now on. Error: `leader-changed` while a snapshot is being installed. */
   restart(): void {
     this.#assertWhole()
     this.lose()
@@ -77,7 +77,7 @@ export class JobTracker {
     if (this.#cutBytes + this.#rowBytes > this.#bytesMax) this.lose()
   }
 
-  /** Returns what was written up to now, since the last `cut` that is released. Of two rows with one key, the later counts. */
+  /** Returns the rows that were written since the last released `cut`. Of two rows with one key, the later one counts. */
   cut(): Written {
     assert(!this.isLost, 'only a tracker that has all writes is cut')
     if (this.#rows.size > 0) this.#cuts.push(this.#rows)

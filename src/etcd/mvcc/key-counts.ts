@@ -1,4 +1,4 @@
-// Counts the keys of a view, which each page of a list reports.
+// Counts the keys of a range at a revision. Each page of a paginated list reports that count.
 import { compareBytes, equalBytes } from '../../base/util/index.ts'
 import { spanSize } from './key-layers.ts'
 import type { KnownCount } from './key-space.ts'
@@ -14,12 +14,13 @@ import {
 } from './rows.ts'
 import { type View, visitBounds } from './view.ts'
 
-/** The number of lists at older revisions that can be paged through at the same time without counting anew. */
+/** Number of cached counts. So many lists at older revisions can be paged through at once without counting anew. */
 const knownCountsMax = 256
 
 /**
- * Counts the keys within the bounds. For an older revision, it starts from the count of the list's previous page. Without one,
- * it reverses the creations and deletions since then, or visits the keys if there were more changes than keys.
+ * Counts the keys within the bounds. For an older revision, it starts from the count of the list's previous page. Without such a
+ * count, it takes the newest count and undoes the creations and deletions since then, or visits the keys if there were more
+ * changes than keys.
  */
 export function* countWithin(view: View, bounds: KeyBounds): Generator<void, number, void> {
   const { keys, revision } = view
@@ -36,7 +37,10 @@ export function* countWithin(view: View, bounds: KeyBounds): Generator<void, num
   return count
 }
 
-/** Removes and returns the count with the same end that begins closest before `first`, unless counting anew is less work. */
+/**
+ * Removes and returns the cached count with the same revision and end that begins closest before `first`. Returns undefined if
+ * there is none, or if counting anew is less work.
+ */
 function takeNearest({ keys, revision }: View, { first, end }: KeyBounds): KnownCount | undefined {
   if (end !== undefined && compareBytes(first, end) >= 0) return undefined
   const { knownCounts, index } = keys
@@ -62,13 +66,16 @@ function* countByVisit(view: View, bounds: KeyBounds): Generator<void, number, v
   return visited
 }
 
-/** Undefined if there are more changes since the view's revision than keys within the bounds. */
+/**
+ * Counts the live keys, and undoes the creations and deletions since the view's revision. Returns undefined if there are more
+ * such changes than keys within the bounds.
+ */
 function* countByChanges(view: View, bounds: KeyBounds): Generator<void, number | undefined, void> {
   const { keys, revision } = view
   let count = keys.index.count(bounds)
   let changesLeft = count
   if (keys.newest - revision > changesLeft) return undefined
-  // A paused command may add changes to its revision while this count is paused. The index did not have them either.
+  // The end is fixed here. A paused command may add changes later, but the count of the index above lacks them too.
   const end = revisionKey(keys.revision + 1, keys.changes)
   for (let first = revisionKey(revision + 1, 0); ;) {
     let work = sliceWork

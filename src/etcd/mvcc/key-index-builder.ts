@@ -4,7 +4,7 @@ import { rowVersion } from './rows.ts'
 
 /** Number of entries that are sorted at once, which takes a millisecond or two. */
 const entriesMax = 8192
-/** Entries with more bytes than this are sorted earlier, unless there is only one. */
+/** A bucket with more bytes than this is sorted before it has `entriesMax` entries, unless it has only one. */
 const bytesMax = 1024 * 1024
 /** Keys per packed leaf. Some space is left for inserts before the leaf must be split. */
 const leafKeys = 192
@@ -175,7 +175,7 @@ function packLeaf(bytes: Uint8Array, places: Uint32Array, count: number, size: n
 
 /** Up to this many entries are sorted by insertion. */
 const smallCountMax = 12
-/** Largest number of entries. An index below it and four bytes of a key fit into the integer part of a float. */
+/** Limit for the entries of one sort, so that an entry's index and four bytes of its key fit exactly into one float. */
 const sortedCountMax: number = 2 ** 20
 
 /**

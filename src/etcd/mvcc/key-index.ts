@@ -9,14 +9,14 @@ export type VisitLive = (encodedKey: Uint8Array, row: Uint8Array) => boolean
 /** Iterates over live keys. Valid until the next change of the index. `encodedKey` is undefined at the end. */
 export interface LiveCursor {
   readonly encodedKey: Uint8Array | undefined
-  /** Borrowed memory of the index. */
+  /** The live row of the current key. Its memory is borrowed from the index. */
   readonly row: Uint8Array
   advance(): void
 }
 
 /** A leaf with this many keys is split before the next insert. */
 const leafKeysMax = 256
-/** So is a leaf with more bytes than this, unless it has only one key. */
+/** A leaf with more bytes than this is split too, unless it has only one key. */
 const leafBytesMax = 64 * 1024
 const leafBytesMin = 1024
 
@@ -98,7 +98,8 @@ export class KeyIndex {
 
   /**
    * Removes the keys within the bounds from one leaf, the first that may have any, and returns them as a packed leaf. With
-   * `isTaken`, it removes only those whose live row passes. The bounds go on at `next`, which is undefined at their end.
+   * `isTaken`, it removes only those whose live row passes. `next` is the lower bound for the next call, or undefined if this was
+   * the last leaf.
    */
   takeFromLeaf(
     bounds: KeyBounds,
@@ -124,7 +125,7 @@ export class KeyIndex {
     this.#counts.splice(index, 1)
   }
 
-  /** Appends a packed leaf above all existing keys, and returns the number of its keys. The index keeps its memory. */
+  /** Appends a packed leaf whose keys are above all others, and returns their number. The index takes over its memory. */
   append(packedLeaf: Uint8Array): number {
     const leaf = Leaf.of(packedLeaf)
     this.#changed()
@@ -176,7 +177,7 @@ export class KeyIndex {
     return new Cursor(this.#leaves, first, end)
   }
 
-  /** Iterates from the key that has this many keys before it. */
+  /** Returns a cursor that starts at the key with `position` keys before it. */
   cursorAt(position: number): LiveCursor {
     const counts = this.#counts
     const last = counts.length - 1
@@ -241,7 +242,7 @@ class Leaf {
     this.#bytes = bytes
   }
 
-  /** Creates a leaf from a packed one, whose memory it keeps. */
+  /** Creates a leaf from a packed one (entries in key order, in one array), and takes over its memory. */
   static of(packedLeaf: Uint8Array): Leaf {
     const leaf = new Leaf(copyKeyAt(packedLeaf, 0), packedLeaf)
     while (leaf.#used < packedLeaf.length) {
@@ -288,7 +289,7 @@ class Leaf {
     return ~low
   }
 
-  /** Borrowed memory of the leaf. */
+  /** Returns the live row in a slot. Its memory is borrowed from the leaf. */
   row(slot: number): Uint8Array {
     return rowAt(this.#bytes, this.#places[slot] as number)
   }
@@ -304,7 +305,7 @@ class Leaf {
     writeRow(this.#bytes, this.#places[slot] as number, row)
   }
 
-  /** Copies the encoded key. */
+  /** Returns a copy of the encoded key of an entry. */
   encodedKey(slot: number): Uint8Array {
     return copyKeyAt(this.#bytes, this.#places[slot] as number)
   }
@@ -362,7 +363,7 @@ class Leaf {
 
   /** The entries in key order, as one array. It may share the memory of the leaf until the next change. */
   pack(): Uint8Array {
-    // True for a leaf without inserts and deletes since the start.
+    // A leaf without inserts and deletes since it was loaded is packed already.
     if (this.#garbage === 0 && this.#isInOrder()) return this.#bytes.subarray(0, this.#used)
     const packedLeaf = new Uint8Array(this.#used - this.#garbage)
     let end = 0
@@ -476,7 +477,7 @@ export function visitEntries(
   }
 }
 
-/** Copies the encoded key. */
+/** Returns a copy of the encoded key of an entry. */
 export function copyKeyAt(bytes: Uint8Array, at: number): Uint8Array {
   const size = keySizeAt(bytes, at)
   const encodedKey = new Uint8Array(size)

@@ -28,7 +28,7 @@ export const spanSize = 1900
 export const rootLayer = 0
 const layerTagSize = 6
 
-/** Lower than every encoded key and higher than the rows of all other layers. */
+/** Lower bound of the root layer's rows: below every encoded key, and above the rows of all other layers. */
 export const firstOfRoot: Uint8Array = Uint8Array.of(0, 1)
 
 /** Prefix of all rows of a layer. */

@@ -81,7 +81,7 @@ export class KeySpace {
   readonly deferred: DeferredDeletes = new DeferredDeletes()
   /** A command deletes this many keys one by one. It defers the rows of further ones. */
   readonly directDeletesMax: number
-  /** The latest counts at past revisions, oldest first. */
+  /** Cache of the latest counts at past revisions, oldest first (key-counts.ts). */
   readonly knownCounts: KnownCount[] = []
   /** Revision of the last command that changed a key; 1 in an empty store. */
   revision = 1
@@ -134,7 +134,7 @@ export class KeySpace {
     return this.index.get(encodeKey(key))
   }
 
-  /** Whether a row that attaches the key to this lease still holds. That of a deferred deletion does not. */
+  /** Whether a key that has a row for this lease is really attached to it. The row outlives a key whose deletion is deferred. */
   isAttached(key: Uint8Array, lease: LeaseId): boolean {
     if (this.deferred.count === 0) return true
     const row = this.liveRow(key)
@@ -249,7 +249,10 @@ export class KeySpace {
       this.tables.put('history', key, value, undefined)
   }
 
-  /** The key may have been put with the same lease since, and deleted again. */
+  /**
+   * Removes the row that attaches a deleted key to its lease. The key may have been put with the same lease since, so that the
+   * row must stay, or also deleted again, so that the row is gone.
+   */
   #detachDeleted(encodedKey: Uint8Array, lease: LeaseId): void {
     if (lease === 0n) return
     const live = this.index.get(encodedKey)
@@ -272,7 +275,7 @@ export class KeySpace {
     this.onChange({ isPut: false, pair, oldRow: old })
   }
 
-  /** Goes on at a later revision, between two commands. */
+  /** Skips to `revision` between two commands, and writes the two marks of skipped-revisions.ts. */
   skipTo(revision: number): void {
     for (const marked of [this.revision + 1, revision])
       this.#write(marked, 0, encodeTombstone(noBytes, undefined))
@@ -287,7 +290,7 @@ export class KeySpace {
     this.tables.putRevision(newRevisionKey(modRevision, sub), rowOfRecord(bytes, old))
     if (record.isPut) {
       const { createRevision, version, lease } = record
-      // The store keeps the key of a lease, and the caller reuses `bytes`.
+      // A key with a lease is copied, because the store keeps it as the value of a row, and the caller reuses `bytes`.
       const key = lease === 0n ? record.key : record.key.slice()
       this.#index(encodedKey, key, old, { modRevision, sub, createRevision, version, lease })
     } else if (!isSkipMark(record)) {

@@ -23,7 +23,7 @@ export interface DueLeases {
 }
 
 const checkpointsPerCallMax = 1000
-/** Unused revokes of at most this time are saved for later. A larger burst would delay all other writes. */
+/** The unused allowance of revokes accumulates for at most this long. A larger burst would delay all other writes. */
 const burstSeconds = 1 / 8
 
 interface LeaseClock {
@@ -31,7 +31,7 @@ interface LeaseClock {
   /** Time of the next checkpoint, or Infinity. */
   checkpointMs: number
   /**
-   * A revoke is in this leader's log. It will be applied, or this leader loses its leadership. A second revoke could
+   * True while a revoke is in this leader's log. It will be applied, or this leader loses its leadership. A second revoke could
    * end a new lease with the same id.
    */
   isEnding: boolean
@@ -59,7 +59,7 @@ const nothingDue: DueLeases = { revokes: [], checkpoints: [] }
  *    leases age between repeated stalls.
  * 5. Revokes have a maximum rate, however many leases expire at once.
  * 6. A renewal changes one number and not the heap. Each lease has one valid entry in the heap.
- * 7. A lease whose record has a deadline gains nothing from 2 and 4. A new leader reads its wall clock once, to see
+ * 7. A lease whose record has a deadline gets no extra time from 2 and 4. A new leader reads its wall clock once, to see
  *    what is left. So a wall clock that jumps under a running leader ends nothing.
  *
  * Sources: Gray and Cheriton, "Leases", 1989; etcd's lessor (a checkpoint every five minutes, 1,000 revokes a second).
@@ -68,7 +68,7 @@ export class LeaseDeadlines {
   readonly #options: LeaseDeadlinesOptions
   #clocks: Map<LeaseId, LeaseClock> | undefined
   #heap = new WakeHeap()
-  /** Leases granted since the last call with a time. */
+  /** Newly granted leases. Their clocks start with the next call that passes the current time. */
   #granted: LeaseRecord[] = []
   #nowMs = 0
   /** Number of revokes allowed at `#allowanceMs`. */
@@ -102,7 +102,7 @@ export class LeaseDeadlines {
     this.#granted = []
   }
 
-  /** Adds the length of a stall to each lease without a deadline. One that was renewed since the stall gets no more. */
+  /** Adds the length of a stall to each lease without a deadline, up to its full time from `nowMs` on. */
   postpone(nowMs: number, stalledMs: number): void {
     for (const { id, ttlSeconds, deadlineMs } of this.#options.table.values()) {
       const clock = this.#clocks?.get(id)
@@ -111,7 +111,7 @@ export class LeaseDeadlines {
     }
   }
 
-  /** For a test clock: the leases with a deadline follow the wall clock once more, as under a new leader. */
+  /** For tests that advance the wall clock: each lease with a deadline gets at most the time that `wallMs` leaves it. */
   followWallClock(nowMs: number, wallMs: number): void {
     this.#setNow(nowMs)
     for (const { id, deadlineMs } of this.#options.table.values()) {
@@ -166,7 +166,7 @@ export class LeaseDeadlines {
    */
   remainingSeconds(id: LeaseId, nowMs: number): number | undefined {
     if (this.#clocks === undefined) return undefined
-    // An old time does not tell when the newest leases were granted. Their deadlines start with the next newer time.
+    // A stale `nowMs` may be from before the newest grants, so only a newer time starts their clocks.
     if (nowMs > this.#nowMs) this.#setNow(nowMs)
     const clock = this.#clocks.get(id)
     if (clock === undefined) {

@@ -6,7 +6,7 @@ export interface LeaseRecord {
   readonly ttlSeconds: number
   /** Seconds left at the last checkpoint. 0 when there was none since the grant or the last renewal. */
   readonly remainingSeconds: number
-  /** The time of the wall clock at which it ends, whoever leads. A renewal removes it. */
+  /** Wall-clock time at which the lease ends, under any leader. A renewal removes the deadline. */
   readonly deadlineMs?: number
 }
 
@@ -29,7 +29,7 @@ export class LeaseTable {
     return this.#leases.has(id)
   }
 
-  /** In the order of their grants. */
+  /** Returns the leases in the order in which they were added. */
   values(): IterableIterator<LeaseRecord> {
     return this.#leases.values()
   }
@@ -39,7 +39,6 @@ export class LeaseTable {
     this.#leases.set(lease.id, lease)
   }
 
-  /** Replaces the record with the same id. */
   replace(lease: LeaseRecord): void {
     assert(this.#leases.has(lease.id), 'a changed lease exists')
     this.#leases.set(lease.id, lease)

@@ -8,10 +8,7 @@ import type { Tables } from './tables.ts'
  * the changes up to that index. So a crash leaves a consistent state that knows its position in the log.
  */
 export const metaKey: Uint8Array = utf8Encode('state')
-/**
- * Version 1 had every version in `history`, and version 2 a row for each live key. Such a state is rebuilt from
- * snapshot and log, whose formats are the same.
- */
+/** Format version of the store. An older store is rebuilt from snapshot and log, whose formats do not depend on it. */
 const stateVersion = 3
 
 export interface AppliedPosition {
@@ -51,7 +48,7 @@ export function readRevision(reader: ByteReader): number {
   return reader.u53() - 1
 }
 
-/** Errors: `format-unsupported`; `data-damaged` when the state is incomplete. The caller then rebuilds it. */
+/** Loads the meta row. Errors: `format-unsupported`; `data-damaged` for an incomplete state, which the caller rebuilds. */
 export function decodeMeta(
   bytes: Uint8Array,
   applied: AppliedPosition,

@@ -44,7 +44,7 @@ export interface OperationLimits {
 }
 
 export const defaultOperationLimits: OperationLimits = { transactionOperationsMax: 128 }
-/** For the check at apply. The limit on operations belongs to the API and may differ between members. */
+/** No limits, for the check in `apply`. The limit on operations belongs to the API and may differ between members. */
 export const noOperationLimits: OperationLimits = { transactionOperationsMax: Number.MAX_SAFE_INTEGER }
 
 /** Checks everything that does not depend on the state. Returns undefined for a valid operation. */
@@ -116,9 +116,9 @@ function checkDuplicates(operations: readonly Operation[]): Refusal | undefined 
 }
 
 /**
- * Returns undefined when a key is changed twice. The checks have etcd's order and therefore its two gaps: a put in a
- * nested transaction passes together with a delete in a later nested one, and any put passes together with a delete
- * without an upper bound. Such operations are applied in order.
+ * Returns what the operations put and delete, or undefined when a key is changed twice. The checks have etcd's order and
+ * therefore its two gaps: a put in a nested transaction passes together with a delete in a later nested one, and any put passes
+ * together with a delete without an upper bound. Such operations are applied in order.
  */
 function footprintOf(operations: readonly Operation[]): Footprint | undefined {
   const puts = new Set<string>()
@@ -246,13 +246,13 @@ function* evaluate(view: View, compare: Compare): Generator<void, boolean, void>
     all = isTrueFor(compare, pair)
     return all ? fetchWork + workOfBytes(pair.value.length) : noMore
   })
-  // Each compare may end just before its first pause.
+  // A scan that is shorter than a slice never pauses, but a transaction can have many. So a pause follows each one.
   yield
   view.resumed()
   return isEmpty ? isTrueFor(compare, undefined) : all
 }
 
-/** The numbers of a missing key are 0. It has no value, so a compare of its value is always false. */
+/** Evaluates a compare on one key. For a missing key all numbers are 0, and a compare of the value is always false. */
 function isTrueFor(compare: Compare, pair: KeyValue | undefined): boolean {
   if (pair === undefined && compare.target === 'value') return false
   const order = orderOf(compare, pair)
@@ -496,7 +496,7 @@ export function* readBranch(
     assert(operation.kind === 'range', 'a read-only transaction holds only ranges')
     const revision = operation.revision > 0 ? operation.revision : view.revision
     const result = yield* rangeOf({ ...view, revision }, operation, sink)
-    // Each range may end just before its first pause.
+    // A range that is shorter than a slice never pauses, but a transaction can have many. So their work is added up here.
     work += result.count * fetchWork + workOfBytes(sink?.size ?? 0)
     sink?.endRange(result)
     results.push({ ...result, revision: view.revision })

@@ -19,7 +19,7 @@ export const defaultRangeCacheLimits: RangeCacheLimits = {
 
 /** A smaller chunk counts as this many bytes, which limits the number of chunks. */
 const chunkBytesMin = 4 * 1024
-/** Lists that clients read page by page at the same time. With more, some can evict their own chunks. */
+/** Number of paginated lists that are tracked at once. The pages of an untracked list can evict each other's chunks. */
 const pagedListsMax = 64
 
 /** The encoded pairs of consecutive keys. */
@@ -32,7 +32,7 @@ export interface CachedChunk {
   /** The keys were read at this revision. None between the bounds was written since. */
   readonly revision: number
   readonly count: number
-  /** Output of a sink. It never changes. */
+  /** The pairs as a `RangeSink` has encoded them. These bytes never change. */
   readonly bytes: Uint8Array
   /** Number of the last range that used the chunk. */
   usedBy: number
@@ -76,13 +76,12 @@ export class RangeCache {
     return this.#pages.splice(at, at < 0 ? 0 : 1)[0]?.range ?? ++this.#rangeCount
   }
 
-  /** The limit of a range was reached with this key. */
+  /** Records that a range has reached its limit at `lastKey`, so that `beginRange` recognizes its next page. */
   endPage(lastKey: Uint8Array, range: number): void {
     if (this.#pages.length === pagedListsMax) this.#pages.shift()
     this.#pages.push({ next: encodeKey(joinParts(decodeKey(lastKey), zeroByte)), range })
   }
 
-  /** Looks up an encoded key. */
   find(encodedKey: Uint8Array): CacheLookup {
     if (this.#chunks.length === 0) return notFound
     const at = this.#lastUpTo(encodedKey)

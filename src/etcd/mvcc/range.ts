@@ -232,7 +232,7 @@ function* inSortOrder(
   return resultOf(collector, count, passed > limit)
 }
 
-/** The sort is stable. Equal keys stay in key order, so the response is the same on every replica. */
+/** Returns the first `limit` candidates by rank. Equal ranks stay in key order, so the response is the same on every replica. */
 function* firstInOrder(
   view: View,
   candidates: readonly Candidate[],
@@ -307,7 +307,7 @@ function passes(operation: RangeOperation, pair: KeyValue): boolean {
 /** Sort key of a candidate. */
 type Rank = number | Uint8Array
 
-/** `place` is the position in key order. */
+/** Returns the sort key of a pair. `place` is its position in key order. */
 function rankOf(target: SortTarget, pair: KeyValue, place: number): Rank {
   switch (target) {
     case 'key':

@@ -17,12 +17,12 @@ export interface RestoredState {
   readonly leases: LeaseTable
   readonly sessions: Sessions
   readonly jobs: JobMachine
-  /** Collects the entries, because the catalog is replaced at once. */
+  /** Receives the catalog's entries, because the catalog is replaced as a whole at the end. */
   readonly catalog: CatalogEntry[]
   readonly gaps: RevisionGaps
 }
 
-/** Error `data-damaged`: a row comes twice. */
+/** Returns the handlers that store the items of a snapshot. They throw `data-damaged` if a row comes twice. */
 export function restoredRows({
   keys,
   leases,

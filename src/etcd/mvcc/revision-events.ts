@@ -3,7 +3,7 @@ import type { WatchEvent } from './contract.ts'
 import type { WatchedKeys } from './watch-registry.ts'
 import { eventsFor, isWatched, type Watcher } from './watcher.ts'
 
-/** Up to this number of events, each watcher looks at all. */
+/** Up to this number of events, each watcher checks them all, without an index. */
 const unindexedMax = 128
 
 /** The events of one revision. When thousands of keys change and each has its watcher, a watcher looks only at its own. */

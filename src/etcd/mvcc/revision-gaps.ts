@@ -15,7 +15,7 @@ export class RevisionGaps {
   /** The highest revision that lacks a record. */
   #missing = emptyRevision
 
-  /** Takes each record, in order. */
+  /** Must be called for each record, in order. `isMark`: the record is a mark of skipped-revisions.ts. */
   add(revision: number, sub: number, isMark: boolean): void {
     const nextSub = revision === this.#revision ? this.#sub + 1 : 0
     if (sub !== nextSub) this.#missing = revision
@@ -25,7 +25,7 @@ export class RevisionGaps {
     this.#isMark = isMark
   }
 
-  /** Called after the last record. Error: `data-damaged`. */
+  /** Throws `data-damaged` if a record above the compaction is missing. Call it after the last record. */
   check(state: { readonly revision: number; readonly compactRevision: number }): void {
     const missing = this.#revision < state.revision ? state.revision : this.#missing
     if (missing <= Math.max(state.compactRevision, emptyRevision)) return

@@ -108,7 +108,7 @@ export function revisionKey(revision: number, sub: number): Uint8Array {
   return key
 }
 
-/** As `revisionKey`, for a row that is written. */
+/** As `revisionKey`, but in the slab, for a row that goes to the store. */
 export function newRevisionKey(revision: number, sub: number): Uint8Array {
   const key = slab.take(revisionKeySize)
   writeRevision(key, 0, revision, sub)
@@ -179,7 +179,7 @@ export function encodeTombstone(key: Uint8Array, old: Uint8Array | undefined): U
   return bytes
 }
 
-/** Without the position of the previous version. */
+/** Encodes a record alone, without the position of the previous version that a row has. */
 export function encodeRecord(record: Record): Uint8Array {
   const row = record.isPut ? encodePut(record, undefined) : encodeTombstone(record.key, undefined)
   return row.subarray(0, recordSize(row))
@@ -212,12 +212,12 @@ export function predecessorSub(row: Uint8Array): number {
   return readU32BigEndian(row, row.length - 4)
 }
 
-/** `old` is the live row before the change. */
+/** Writes the position of the previous version to the end of `row`. `old` is the live row before the change. */
 function writePredecessor(row: Uint8Array, old: Uint8Array | undefined): void {
   if (old !== undefined) writeRevision(row, recordSize(row), rowModRevision(old), rowSub(old))
 }
 
-/** Decodes bytes [0, end). */
+/** Decodes the record in bytes [0, end). Key and value share the memory of `bytes`. */
 export function decodeRecord(bytes: Uint8Array, end: number = bytes.length): Record {
   const kind = bytes[0]
   if (kind === recordTombstone) {
@@ -257,7 +257,7 @@ export interface LiveRow {
   readonly lease: LeaseId
 }
 
-/** Returns the same array each time, because the index copies it. */
+/** Encodes into one shared array, which the next call overwrites. The index copies it. */
 export function encodeLiveRow(row: LiveRow): Uint8Array {
   const bytes = liveRow
   writeU64(bytes, 0, row.modRevision)
@@ -279,7 +279,7 @@ export function rowSub(row: Uint8Array): number {
 export function rowCreateRevision(row: Uint8Array): number {
   return readU64(row, 12)
 }
-/** Version of the row at position `at`. */
+/** Returns the version in the live row that begins at byte `at`. */
 export function rowVersion(row: Uint8Array, at = 0): number {
   return readU64(row, at + 20)
 }
@@ -291,7 +291,7 @@ export function rowLease(row: Uint8Array): LeaseId {
 
 // ---- links: common start of row keys -> layer -------------------------------------------------------------
 
-/** u32 layer, which holds the rest of all row keys with these first bytes. */
+/** Encodes a link row: the u32 number of the layer that holds the rest of all keys with this prefix (key-layers.ts). */
 export function encodeLink(child: number): Uint8Array {
   const bytes = new Uint8Array(4)
   writeU32(bytes, 0, child)
@@ -322,7 +322,7 @@ export function historyKey(rowKey: Uint8Array, revision: number, sub: number): U
   return writeHistoryKey(new Uint8Array(rowKey.length + revisionKeySize), rowKey, revision, sub)
 }
 
-/** As `historyKey`, for a row that is written. */
+/** As `historyKey`, but in the slab, for a row that goes to the store. */
 export function newHistoryKey(rowKey: Uint8Array, revision: number, sub: number): Uint8Array {
   return writeHistoryKey(slab.take(rowKey.length + revisionKeySize), rowKey, revision, sub)
 }

@@ -89,7 +89,7 @@ function afterTag(rowKey: Uint8Array, tagSize: number): Uint8Array {
   return tagSize === 0 ? rowKey : rowKey.subarray(tagSize)
 }
 
-/** Most keys have few rows. After this many, a new search is faster than reading on. */
+/** After this many rows of one key in `history`, a seek is faster than reading on. Most keys have fewer. */
 const walkedRowsMax = 32
 
 /** Yields the keys of a layer and the layers below it, in order. */

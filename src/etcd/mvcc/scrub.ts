@@ -7,14 +7,15 @@ const sliceBytesMax = 256 * 1024
 /**
  * Reads all rows in slices and compares their sum with the content hash, while commands are applied between the slices.
  *
- * The sum follows each write to a row that was already read. A later row is read as it is then. If a command overwrites a damaged
- * row, it subtracts another hash from the content hash than was once added, so that difference stays too.
+ * The sum follows each write to a row that was already read. A row that is not read yet counts with the value that it has when it
+ * is read. Damage shows even if a command overwrites the row first: the write subtracts a different hash from the content hash
+ * than was once added.
  */
 export class StoreScrub {
   readonly #tables: Tables
   #hash = 0
   #rows = 0
-  /** The rows before this key of this one of `stateTables` were read. */
+  /** Position of the scrub: an index into `stateTables`, and the next key in that table. All rows before it were read. */
   #table = 0
   #next: Uint8Array = emptyBytes
 
@@ -22,7 +23,7 @@ export class StoreScrub {
     this.#tables = tables
   }
 
-  /** Yields the bytes of each slice. Returns false if the rows differ from those that were written. */
+  /** Yields the number of bytes of each slice. Returns false if the rows differ from those that were written. */
   *run(): Generator<number, boolean, void> {
     for (const table of stateTables) {
       for (const at = this.#table; this.#table === at;) yield this.#readSlice(table)
@@ -30,7 +31,7 @@ export class StoreScrub {
     return this.#hash === this.#tables.contentHash && this.#rows === this.#tables.rowCount
   }
 
-  /** A write has changed the content hash and the number of rows by these amounts. */
+  /** Called for each write, with its changes of the content hash and of the number of rows. */
   written(table: StateTable, key: Uint8Array, hashChange: number, rowChange: number): void {
     const order = stateTables.indexOf(table) - this.#table || compareBytes(key, this.#next)
     if (order < 0) this.#add(hashChange, rowChange)

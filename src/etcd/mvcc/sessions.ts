@@ -20,8 +20,8 @@ export const defaultSessionLimits: SessionLimits = {
 
 interface Session {
   /**
-   * Requests below this number are forgotten. Their client has the responses, or the limits evicted them. Searches start here:
-   * the store still has to pass over the rows that were deleted lately.
+   * Requests below this number are forgotten. Their client has the responses, or the limits evicted them. Scans start at this
+   * number, because the store would otherwise have to step over the recently deleted rows.
    */
   windowStart: number
   responses: number
@@ -85,7 +85,7 @@ export class Sessions {
         `request ${stamp.request} is below ${windowStart}, the oldest number that is remembered`,
       )
     }
-    // To confirm that a row is missing costs several reads.
+    // A session without responses skips the lookup, because looking for a missing row costs several reads.
     if (session === undefined || session.responses === 0) return undefined
     const response = this.#tables.get('sessions', responseKey(stamp.session, stamp.request))
     return response === undefined ? undefined : decodeResponse(response)

@@ -62,7 +62,7 @@ interface Section {
  */
 export class SnapshotEncoder {
   readonly #tables: Tables
-  /** The revisions between these two must be complete. */
+  /** Each revision above `compactRevision` and up to `revision` must have all its records. */
   readonly #complete: Pick<SnapshotHead, 'compactRevision' | 'revision'>
   readonly #gaps = new RevisionGaps()
   #sections: Section[]
@@ -76,7 +76,7 @@ export class SnapshotEncoder {
   readonly #skipped = new Set<string>()
   #isOver = false
 
-  /** With `after`, it has only the records of later revisions, and no other rows. */
+  /** With `after`, the snapshot has only the records of later revisions, and no other rows. */
   constructor(tables: Tables, head: SnapshotHead, after?: number) {
     this.#tables = tables
     this.#complete = { revision: head.revision, compactRevision: Math.max(head.compactRevision, after ?? 0) }
@@ -112,7 +112,7 @@ export class SnapshotEncoder {
     else this.#skipped.add(name)
   }
 
-  /** Error `data-damaged`: the store has lost a record. */
+  /** Returns the next chunk, or undefined at the end. Error `data-damaged`: the store has lost a record. */
   next(): Uint8Array | undefined {
     for (;;) {
       const waiting = this.#out.size - this.#sent
@@ -186,7 +186,7 @@ export class SnapshotEncoder {
   }
 
   #finish(): void {
-    // A finished snapshot would release the log, which may have the only other copy of a lost record.
+    // A snapshot with a gap must fail: it would release the log, which may have the only other copy of the lost record.
     this.#gaps.check(this.#complete)
     const count = new ByteWriter(8)
     count.u53(this.#items)
@@ -282,7 +282,7 @@ export class SnapshotDecoder {
     const left = this.#left
     let at = 0
     while (left.size > 0 && at < chunk.length) {
-      // Byte by byte until the size of the item is known.
+      // The item is completed byte by byte until its size is known.
       const missing = (itemSize(left.view(), 0) ?? left.size + 1) - left.size
       left.raw(chunk.subarray(at, at + missing))
       at += missing

@@ -1,6 +1,6 @@
 import { sliceWork } from './rows.ts'
 
-/** Items that the engine sorts at once. */
+/** Number of items that `Array.sort` sorts in one call, before the runs are merged. */
 const runLength = 64
 /** Comparisons of numbers or short byte strings that take about one unit of work. */
 const comparisonsPerWork = 8

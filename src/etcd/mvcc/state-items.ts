@@ -42,7 +42,7 @@ export class StateItemReader {
     return this.#items
   }
 
-  /** Error `data-damaged`: the last item is missing. */
+  /** Throws `data-damaged` if the last item is missing. */
   finish(): void {
     this.#decoder.finish()
   }
@@ -87,7 +87,7 @@ export function* encodeStateItems(items: Iterable<StateItem>): Generator<Uint8Ar
   yield* chunksOf(out.copy())
 }
 
-/** A large value makes more than one chunk. */
+/** Cuts bytes into chunks. One large value can fill several. */
 function* chunksOf(bytes: Uint8Array): Generator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += chunkSize) yield bytes.subarray(at, at + chunkSize)
 }

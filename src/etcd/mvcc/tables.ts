@@ -45,10 +45,10 @@ function recordChecksum(key: Uint8Array, row: Uint8Array): number {
 
 /** Rows that belong to the state, and that the store does not have yet. */
 export interface DeferredRows {
-  /** 0: there are none. */
+  /** Number of keys with deferred rows. */
   readonly count: number
   get(table: TableName, key: Uint8Array): Uint8Array | undefined
-  /** Each iterator has the direction of the range, and ignores its limit. */
+  /** Returns iterators over the deferred rows in `range`. Each has the direction of the range, and ignores its limit. */
   ranges(table: TableName, range: KeyRange): Iterator<Pair>[]
 }
 
@@ -71,7 +71,7 @@ export class Tables implements StoreReader {
   rowCount = 0
   /** Called before each write. Set while a snapshot copies tables that change meanwhile. */
   beforeWrite: BeforeWrite | undefined
-  /** Told of each write while the store is scrubbed. */
+  /** The running scrub, if any. It is notified of each write. */
   scrub:
     | { written(table: StateTable, key: Uint8Array, hashChange: number, rowChange: number): void }
     | undefined
@@ -193,8 +193,8 @@ export function prefixRange(prefix: Uint8Array): KeyRange {
 // ---- hashes -----------------------------------------------------------------------------------------------
 
 /**
- * Mixes the bits of a 32-bit number (murmur3's finalizer), so that sums and chains of such numbers spread. Each result
- * has one input.
+ * Mixes the bits of a 32-bit number (murmur3's finalizer), so that sums and chains of such numbers spread. The function is a
+ * bijection.
  */
 function scramble(value: number): number {
   let hash = value

@@ -31,7 +31,7 @@ export const defaultWatchLimits: WatchLimits = {
   watchersPerStreamMax: 100_000,
 }
 
-/** The parts of a change that a group of watchers needs. Each includes the ones before. */
+/** How much of a change a group of watchers needs. Each level includes the ones before it. */
 const wishes = { nothing: 0, event: 1, previous: 2 } as const
 const askedGroupSizeMin = 8
 
@@ -57,7 +57,7 @@ export class WatchHub {
   /** Streams with a progress request that must wait for its response. */
   readonly awaitingProgress: Set<WatcherStream> = new Set()
   isRestoring = false
-  /** The store may have a part of the next revision. Until it is whole, no watcher reads the store or becomes current. */
+  /** True while a paused command has stored a part of the next revision. No watcher reads the store or catches up meanwhile. */
   isCommandPaused = false
   readonly #registry: WatchRegistry<Watcher> = new WatchRegistry()
   /** Recent events by revision, oldest first. */
@@ -66,7 +66,7 @@ export class WatchHub {
   #tailSize = 0
   /** Changes of the current command that have watchers. */
   #open: OpenRevision | undefined
-  /** The wishes of large groups in the current command. */
+  /** Cache of what each large group of watchers needs of the puts and deletes of the current command. */
   readonly #asked = {
     put: new Map<ReadonlySet<Watcher>, number>(),
     delete: new Map<ReadonlySet<Watcher>, number>(),
@@ -122,7 +122,10 @@ export class WatchHub {
     open.bytes += eventSize(event)
   }
 
-  /** Adds the watchers of the group that get the change. A command that changes many keys asks a large group only once. */
+  /**
+   * Adds the group's watchers that get the change to `open`, and returns the most that one of them needs. The result for a large
+   * group is cached, because a command can change many keys.
+   */
   #wishOf(group: ReadonlySet<Watcher>, { isPut, pair }: Change, open: OpenRevision): number {
     const asked = group.size < askedGroupSizeMin ? undefined : this.#asked[isPut ? 'put' : 'delete']
     let wish = asked?.get(group)
@@ -156,7 +159,7 @@ export class WatchHub {
     this.wake()
   }
 
-  /** A quiet watcher learns how far it has come. Otherwise its client would resume at a compacted revision. */
+  /** Sends progress to idle watchers after a compaction, so that their clients do not resume at a compacted revision. */
   #announceCompaction(): void {
     if (this.#announcedCompaction === this.keys.compactRevision) return
     this.#announcedCompaction = this.keys.compactRevision
@@ -253,7 +256,10 @@ export class WatchHub {
     return watcher.held === undefined ? 'end' : 'found'
   }
 
-  /** Watchers that wait for a skipped revision end when they read the store. The others go on. */
+  /**
+   * Called when the revisions after `revision` were skipped. Watchers continue from the store, where those that wait for a
+   * skipped revision end with `compacted`.
+   */
   skippedAfter(revision: number): void {
     for (const stream of this.streams) {
       stream.fallBehind(revision)

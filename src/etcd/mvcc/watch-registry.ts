@@ -57,7 +57,7 @@ export class WatchRegistry<T> {
     if (values?.size === 0) this.#keys.delete(key)
   }
 
-  /** Calls `visit` once for each group of watchers that watch the same keys, among them this one. */
+  /** Calls `visit` for each group of watchers that `key` matches. A group has the watchers of one key or of one range. */
   visit(key: Uint8Array, visit: (group: ReadonlySet<T>) => void): void {
     if (this.#size === 0) return
     const text = latin1FromBytes(key)

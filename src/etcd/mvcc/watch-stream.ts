@@ -23,7 +23,7 @@ import {
   watchedKeys,
 } from './watcher.ts'
 
-/** etcd's texts. Clients compare them. */
+/** The reasons for refusing a watcher. They are etcd's texts, which clients compare. */
 const refusals = {
   duplicate: 'mvcc: duplicate watch ID provided on the WatchStream',
   empty: 'mvcc: watcher range is empty',
@@ -44,16 +44,16 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
   #queue: RingQueue<Watcher>
   /** The unsent rest of a fragmented revision. It is sent before anything else. */
   #rest: { watcher: Watcher; events: readonly WatchEvent[] } | undefined
-  /** It has sent fragments of a revision that it is still reading. Clients expect nothing else before the last one. */
+  /** The watcher that has sent fragments of a revision that it is still reading. Clients expect nothing else until the last. */
   #unfinished: Watcher | undefined
   readonly #progressDue: RingQueue<Watcher>
   #isProgressRequested = false
-  /** The watcher that last held up the progress of the stream. It is asked first, because each command asks again. */
+  /** The watcher that last held up a progress response. It is checked first, because the check repeats after each command. */
   #lagging: Watcher | undefined
-  /** Rows of the past that the current call of `next` has read. */
+  /** Number of rows that the current call of `next` has read from the store. */
   #pastRows = 0
   #nextId = 0
-  /** `next` has returned undefined, and the API waits for `onReady`. */
+  /** True when `next` has returned undefined, and the API waits for `onReady`. */
   #isDrained = true
   #isClosed = false
 
@@ -158,7 +158,7 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
     this.#hub.wake()
   }
 
-  /** Periodic progress is optional, so it is skipped when the queue is full. */
+  /** Queues progress for a watcher that has caught up. Periodic progress is optional, so it is dropped if the queue is full. */
   #queueProgress(watcher: Watcher): void {
     if (watcher.isProgressDue || !this.#isCaughtUp(watcher)) return
     watcher.isProgressDue = this.#progressDue.push(watcher)
@@ -402,7 +402,10 @@ export class ClientWatchStream implements WatchStream, WatcherStream {
     return this.#eventsOutput(watcher, events, bytesMax, isAtEnd ? keys.revision : undefined)
   }
 
-  /** The events of the incomplete revision wait. With fragments, only its last one does, because the last fragment needs one. */
+  /**
+   * Handles a read that stopped within a revision: holds back that revision's events, and returns the earlier ones. A watcher
+   * that takes fragments holds back only the last event, because the final fragment must not be empty.
+   */
   #pauseWithin(watcher: Watcher, events: WatchEvent[], bytesMax: number): WatchOutput | undefined {
     const first = watcher.fragment ? -1 : events.findIndex(({ pair }) => pair.modRevision === watcher.cursor)
     watcher.held = events.splice(first)

@@ -18,19 +18,18 @@ import type { WatchedKeys } from './watch-registry.ts'
 export interface WatcherStream {
   /** Queues a revision with changes for the watcher. */
   queueRevision(watcher: Watcher, revision: number): void
-  /** The background search found a matching revision or reached the end. */
+  /** Called when the background search has found a matching revision or reached the newest one. */
   searchEnded(watcher: Watcher, isAtEnd: boolean): void
   offerProgress(): void
   /** Queues progress for each watcher that asked for periodic progress, and has no events to send. */
   notifyCompaction(): void
-  /** A snapshot begins to replace the state. All watchers will continue from the store of the new state. */
+  /** Makes all watchers continue from the store, because a snapshot or a skip of revisions follows `revision`. */
   fallBehind(revision: number): void
-  /** The snapshot is installed. */
+  /** Lets the watchers continue after `fallBehind`, once the new state is complete. */
   resume(): void
   callReady(): void
 }
 
-/** One watcher of a stream. */
 export interface Watcher {
   readonly stream: WatcherStream
   readonly id: number
@@ -96,8 +95,9 @@ export interface PastChange {
 }
 
 /**
- * The first revision that is left, if the watcher is behind a compaction or has seen a revision that a restore has skipped. At
- * the first skipped one, it has seen only revisions that the backup had.
+ * Returns the revision for a `compacted` response if the watcher cannot continue: it is behind a compaction, or it has seen a
+ * revision that a restore has skipped. A watcher whose cursor is the first skipped revision continues, because it has seen only
+ * revisions that the backup had.
  */
 export function revisionAfterLoss(keys: KeySpace, { cursor }: Watcher): number | undefined {
   if (cursor < keys.compactRevision) return keys.compactRevision
