@@ -29,8 +29,7 @@ import type { EtcdNode, NodeAccess } from './node.ts'
 type Client = Pick<GrpcCall, 'metadata' | 'clientName'>
 
 /**
- * The user of a call: from its token, else from the client's certificate. Undefined: it has neither. Error:
- * `auth-token-invalid`.
+ * Returns the user of a call: from its token, else from the client's certificate, else undefined. Error: `auth-token-invalid`.
  */
 export function userOf({ authenticator }: NodeAccess, call: Client): string | undefined {
   const token = tokenOf(call)
@@ -42,14 +41,14 @@ function tokenOf({ metadata }: Client): string | undefined {
 }
 
 /**
- * For a check that follows no read barrier: resolves when this member has every acknowledged change of permissions. Undefined: it
- * has them now. Errors: those of `AccessLease.renewed`.
+ * Resolves when this member has every acknowledged change of permissions, or returns undefined if it has them already. A check
+ * that follows no read barrier calls this first. Errors: those of `AccessLease.renewed`.
  */
 export function awaitPermissions({ access }: EtcdNode): Promise<void> | undefined {
   return access?.lease?.isHeld() === false ? access.lease.renewed() : undefined
 }
 
-/** Runs `check` with the user of a call, if access control is on. For what is neither a read nor a write of keys. */
+/** Runs `check` with the user of a call, if access control is on. Keys have `checkRead` and `checkWrite`. */
 export function checkUser(
   { access }: EtcdNode,
   call: GrpcCall,
@@ -83,10 +82,10 @@ export function checkWrite(
       case 'leaseGrant':
         return control.checkAuthenticated(user)
       case 'leaseRevoke':
-        // It deletes the keys.
+        // A revoke deletes the keys of the lease.
         return control.checkLease(user, 'write', write.id, leaseKeysOf(node))
       case 'compact':
-        // It takes the history of all keys, which whoever may write them all can also overwrite.
+        // A compaction removes the history of all keys, so it needs the permission to write all keys.
         return control.checkInterval(user, 'write', everyKey)
       default:
         return control.checkAdmin(user)
@@ -95,8 +94,8 @@ export function checkWrite(
 }
 
 /**
- * Throws unless the client may read all keys in the response to a request of a session. It can be the stored response to somebody
- * else, if the client uses a session that is not its own.
+ * Throws unless the client may read all keys in the response to a request of a session. The response may have been stored for
+ * another user, if the client uses a session that is not its own.
  */
 export function checkResult(node: EtcdNode, call: GrpcCall, result: Applied['result']): void {
   checkUser(node, call, (control, user) => {
@@ -121,7 +120,7 @@ function pairsIn(result: Applied['result'] | OperationResult): readonly KeyValue
   }
 }
 
-/** For `checkLease`: the keys that are attached to a lease on this member, and those that guard its workers. */
+/** Returns the lookup that `checkLease` needs: the keys attached to a lease on this member, and those that guard its workers. */
 export function leaseKeysOf({ core }: EtcdNode): LeaseKeys {
   return function* (lease, skipTo) {
     yield* workerKeysOf(core, lease)
@@ -133,12 +132,13 @@ export function leaseKeysOf({ core }: EtcdNode): LeaseKeys {
  * The user of a stream. Its token is checked when it is first needed. A stream can last longer than its token, but it must be
  * opened again after the password has changed, and after access control was switched on.
  *
- * A provider's token does end the stream, because its expiry is the only way in which the provider can lock somebody out.
+ * The token of an identity provider does end the stream when it expires, because that is the only way in which the provider can
+ * lock somebody out.
  */
 export class StreamUser {
   readonly #access: NodeAccess
   readonly #call: Client
-  /** Before access control was on, clients could not get a token. */
+  /** Whether access control was on when the stream began. Otherwise the client could not have got a token. */
   readonly #couldHaveToken: boolean
   /** Version of `access` at which the user was last checked. Undefined before that. */
   #version: number | undefined
@@ -152,7 +152,7 @@ export class StreamUser {
     this.#couldHaveToken = access.control.isEnabled
   }
 
-  /** Errors: `auth-token-invalid`; Unavailable, after which clients open the stream again. */
+  /** The name of the user, if any. Errors: `auth-token-invalid`; Unavailable, after which clients open the stream again. */
   get name(): string | undefined {
     const { control, authenticator } = this.#access
     const { version } = control
@@ -169,14 +169,14 @@ export class StreamUser {
     return this.#name
   }
 
-  /** Error: Unavailable, after which clients open the stream again. */
+  /** Throws Unavailable if the token of an identity provider has expired. Clients then open the stream again. */
   requireUnexpired(): void {
     const { provider } = this.#access.authenticator
     if (provider === undefined || this.#providerToken === undefined) return
     if (!stillProves(provider, this.#providerToken, this.#name ?? '')) throw tokenExpired()
   }
 
-  /** Calls `end` with the error of `requireUnexpired` when it applies. Undefined if `name` has found no provider's token. */
+  /** Calls `end` when the identity provider's token expires. Returns undefined if `name` has not found such a token. */
   watchToken(time: Time, end: (error: GrpcError) => void): Timer | undefined {
     const { control, authenticator } = this.#access
     if (authenticator.provider === undefined || this.#providerToken === undefined) return undefined

@@ -171,8 +171,8 @@ async function changeAccess(
 }
 
 /**
- * Works without a majority, too, so that administrators can save the data of the last member. Other members refuse the token if
- * the password has changed there.
+ * Returns a token for a name and password. This works without a majority too, so that administrators can save the data of the
+ * last member. Other members refuse the token if the password has changed there.
  */
 async function authenticate(
   node: EtcdNode,
@@ -189,14 +189,14 @@ async function authenticate(
   try {
     return await tokenFor(access, login)
   } catch (error) {
-    // The user may be new, or have another password by now.
+    // This member may lag behind a new user or password, so it tries again after a read barrier.
     if (isCurrent || !isQuorateError(error, 'auth-failed', 'auth-not-enabled')) throw error
     await node.group.readBarrier(waitOptions(node, call))
     return tokenFor(access, login)
   }
 }
 
-/** A wrong password, an unknown user and one without a password give the same error after the same time. */
+/** Returns a token. A wrong password, an unknown user and one without a password give the same error after the same time. */
 async function tokenFor(
   { control, authenticator }: NodeAccess,
   { name, password }: { readonly name: string; readonly password: string },
@@ -206,7 +206,7 @@ async function tokenFor(
   if (provider !== undefined) {
     await provider.logIn(password).catch((error: unknown) => {
       if (!isQuorateError(error, 'auth-token-invalid')) throw error
-      // etcd's texts have no place for the cause.
+      // `invalid-argument` keeps the provider's reason, which etcd's fixed text for an invalid token would hide.
       throw new QuorateError('invalid-argument', error.message)
     })
     return password
@@ -235,7 +235,7 @@ async function passwordToChange(
   return { kind: 'changePassword', user: name, credentials }
 }
 
-/** As in etcd, the password counts if a client sends both, and a hash is in base64. */
+/** Returns the credentials for a password or for its hash in base64. As in etcd, the password wins if a client sends both. */
 async function newCredentials(
   { authenticator }: NodeAccess,
   password: string,
@@ -250,7 +250,7 @@ async function newCredentials(
   )
 }
 
-/** Returns an empty text for anything else. */
+/** Returns an empty string if `text` is not base64. */
 function textFromBase64(text: string): string {
   try {
     return atob(text)

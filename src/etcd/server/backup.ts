@@ -51,7 +51,7 @@ function topicsOf({ topicBackups }: EtcdNode): Topics {
   return topicBackups
 }
 
-/** Sends the state, and holds it until the client ends the call. */
+/** Sends the keys if requested, then the state of all topics, whose records stay readable until the client ends the call. */
 async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
   const { cutsKeys } = decodeOpenBackupRequest(request)
   await requireRoot(node, responses.call)
@@ -113,7 +113,7 @@ async function read(node: EtcdNode, request: Uint8Array, responses: ResponseStre
   const checkRoot = rootCheck(node, responses.call)
   for (let next = offset; !responses.isClosed;) {
     const part = await topics.read(partition, { offset: next, end, bytesMax: messageBytes })
-    // Without its last message, the client knows that the topic was deleted.
+    // The topic was deleted. The client notices, because the stream ends without a message that has `complete`.
     if (part === undefined) return
     checkRoot()
     next = part.next

@@ -19,7 +19,7 @@ export interface ClusterAlarmsOptions {
   own(): readonly Alarm['kind'][]
 }
 
-/** A report is ignored when it is older, because the member's alarms may have changed since. */
+/** A report that is older than this is ignored, because the member's alarms may have changed since. */
 const reportLifeMs = 5_000
 const version = 1
 const bits = { noSpace: 1, corrupt: 2 } as const satisfies Record<Alarm['kind'], number>
@@ -42,7 +42,7 @@ interface Report {
  */
 export class ClusterAlarms {
   readonly #options: ClusterAlarmsOptions
-  /** Only members with alarms, without this one. */
+  /** The last report of each other member that has alarms. */
   readonly #reports = new Map<NodeId, Report>()
 
   constructor(options: ClusterAlarmsOptions) {
@@ -106,7 +106,7 @@ function maskOf(alarms: readonly Alarm[]): number {
   return alarms.reduce((mask, { kind }) => mask | bits[kind], 0)
 }
 
-/** Ignores unknown bits, which later versions may use. */
+/** Returns the alarms in a bit set. Ignores unknown bits, which later versions may use. */
 function alarmsOf(memberId: NodeId, mask: number): Alarm[] {
   return kinds.filter((kind) => (mask & bits[kind]) !== 0).map((kind) => ({ memberId, kind }))
 }

@@ -47,7 +47,8 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
         const { id } = decodeMemberIdRequest(bytes)
         const options = optionsOf(call)
         await options.guard.admit()
-        // Half of the time, so that the client gets the reason, not a timeout. The drain of Redis data expires, so it is last.
+        // The placement check gets half of the timeout, so that the client gets its reason and not a timeout. The drain of Redis
+        // data comes last, because its result expires.
         const check = await node.placement?.beforeRemoval(id, options.timeoutMs / 2)
         warnCaller(call, await node.drain?.(id))
         await options.guard.admit()

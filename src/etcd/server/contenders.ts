@@ -35,27 +35,27 @@ interface Contender {
   readonly name: Uint8Array
   readonly lease: bigint
   readonly key: Uint8Array
-  /** Its place in the line. */
+  /** The create revision of the key, which is the contender's place in the line. */
   readonly createRevision: number
   /** The revision at which this call wrote the key. */
   readonly claimRevision: number
-  /** No call can have reported ownership before this claim. */
+  /** True if no call can have reported ownership before this claim, so that this call may delete the key. */
   readonly mayWithdraw: boolean
-  /** Header of the response that showed or created it. */
+  /** Header of the transaction that found or created the key. */
   readonly header: ResponseHeader
 }
 
 interface Candidate {
   readonly name: Uint8Array
-  /** 0: it gets a new one. */
+  /** 0: the candidate gets a new lease. */
   readonly lease: bigint
-  /** Default: a new key is empty, and an existing one keeps its value. */
+  /** The value for the key. Default: a new key is empty, and an existing one keeps its value. */
   readonly value?: Uint8Array
 }
 
 /** Lifetime of the lease of a client that brings none, in seconds. As in etcd. */
 export const defaultTtl = 60
-/** Each attempt waits for a leader for some seconds. */
+/** Attempts to delete the key of an abandoned call. Each attempt waits some seconds for a leader. */
 const withdrawalAttemptsMax = 10
 const reportedClaimsMax = 4_096
 
@@ -151,7 +151,7 @@ interface Turn {
   readonly claimRevision: number
 }
 
-/** Resolves with undefined if the key was deleted. */
+/** Resolves when the contender is first in line, or with undefined if its key was deleted. */
 async function waitForTurn(calls: InnerCalls, own: Contender): Promise<Turn | undefined> {
   const { name, key, createRevision, claimRevision } = own
   const compare = [isCreatedAt(key, createRevision)]
@@ -167,7 +167,7 @@ async function waitForTurn(calls: InnerCalls, own: Contender): Promise<Turn | un
     })
     if (!response.succeeded) return undefined
     calls.throwIfCancelled()
-    // The wait itself only reads, but who may no longer take the lock must not get it.
+    // The wait only reads, but a user who has lost the permission to write the key must not get the lock.
     calls.checkWrite(key)
     const header = headerOf(response)
     const previous = pairOf(response, 0)
@@ -177,7 +177,7 @@ async function waitForTurn(calls: InnerCalls, own: Contender): Promise<Turn | un
     }
     if (pairOf(response, 1)?.modRevision === claimRevision) return { header, claimRevision }
 
-    // Another call has the latest claim, and may be about to withdraw the key. A key that is first stays first.
+    // Another call has the latest claim and may withdraw the key, so this one claims it again. A first key stays first.
     const claim = await calls.transact({ compare, success: [claimOf(key)], failure: [] })
     return claim.succeeded ? { header: headerOf(claim), claimRevision: headerOf(claim).revision } : undefined
   }
@@ -213,13 +213,13 @@ function withOutcomeUnknown({ status, message, trailers }: GrpcError): GrpcError
   return new GrpcError(status, message, new Map([...trailers, ['quorate-outcome', 'unknown']]))
 }
 
-/** The call does not enter the line again by itself, because only its client knows whether it still wants to. */
+/** The error for a key that another call has withdrawn. Only the client knows whether it still wants to enter the line again. */
 function withdrawnError(): GrpcError {
   const text = 'quorate: another call with this lease has left the line; ask again'
   return new GrpcError(grpcStatus.unavailable, text, new Map([['quorate-outcome', 'none']]))
 }
 
-/** Deletes the key of a contender if it is still the same one. */
+/** Deletes the key of a contender if it still has this create revision. */
 export async function leaveLine(
   calls: InnerCalls,
   { key, createRevision }: Pick<Contender, 'key' | 'createRevision'>,
@@ -232,12 +232,12 @@ export async function leaveLine(
   return headerOf(response)
 }
 
-/** The owner of a line: the contender that was created first. */
+/** Returns the request that reads the owner of a line: the contender that was created first. */
 export function ownerOf(name: Uint8Array): RangeRequest {
   return { ...lineOf(name), limit: 1, sortOrder: sortOrder.ascend, sortTarget: sortTarget.create }
 }
 
-/** All contenders of a line: the keys that begin with "NAME/". */
+/** Returns the request that reads all contenders of a line: the keys that begin with "NAME/". */
 export function lineOf(name: Uint8Array): RangeRequest {
   const key = concatBytes([name, utf8Encode('/')])
   // "0" follows "/".
@@ -280,7 +280,7 @@ function deleteOf(key: Uint8Array): RequestOp {
   return { kind: 'requestDeleteRange', requestDeleteRange: { key, rangeEnd: emptyBytes, prevKv: false } }
 }
 
-/** The contender before the one with this create revision, without its value. */
+/** Returns the request that reads the key of the contender before the one with this create revision. */
 function lastBefore(name: Uint8Array, createRevision: number): RangeRequest {
   return {
     ...lineOf(name),
@@ -301,7 +301,7 @@ export function headerOf({ header }: { readonly header: ResponseHeader | undefin
   return present(header, 'a response has a header')
 }
 
-/** The first pair of a range that a transaction has made. */
+/** Returns the first pair of the range at `index` in the responses of a transaction. */
 function pairOf({ responses }: TxnResponse, index: number): KeyValue | undefined {
   const response = responses[index]
   return response?.kind === 'responseRange' ? response.responseRange.kvs[0] : undefined

@@ -7,7 +7,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { ConsistentCore, LeaseRecord } from '../mvcc/index.ts'
 
-/** Enough for the revokes of about 10,000 leases. A node whose clock is ahead of the leader's waits this long in vain. */
+/** This wait is enough to revoke about 10,000 leases. A node whose clock is ahead of the leader's waits this long in vain. */
 const overdueWaitMsMax = 4_000
 
 /**

@@ -53,7 +53,7 @@ export function electionService(methods: InnerMethods, monitor: LeaderMonitor): 
   ]
 }
 
-/** As in etcd, the header is that of the response that put the client into the line, and not that of the election. */
+/** Resolves when the client is the leader. As in etcd, the header has the revision at which it entered the line, not won. */
 async function campaign(
   calls: InnerCalls,
   reported: ReportedClaims,
@@ -85,7 +85,7 @@ async function leader(calls: InnerCalls, request: Uint8Array): Promise<Uint8Arra
   return encodeLeaderResponse({ header, kv })
 }
 
-/** Succeeds also if the client is no contender any more. */
+/** Deletes the key of a contender. Succeeds also if the key is gone already. */
 async function resign(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
   const { key, rev } = givenLeader(decodeResignRequest(request).leader)
   return encodeHeaderResponse({ header: await leaveLine(calls, { key, createRevision: rev }) })

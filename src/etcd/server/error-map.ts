@@ -49,7 +49,7 @@ const grpcForms = {
   'topic-exists': notApplied('unknown'),
   'topic-not-found': notApplied('unknown'),
   'offset-out-of-range': notApplied('unknown'),
-  // No status after which a client retries the call by itself.
+  // The write is applied, so its status must not be one after which clients retry by themselves.
   'records-pending': { status: grpcStatus.deadlineExceeded, text: undefined, outcome: 'applied' },
   'job-not-found': notApplied('notFound', 'quorate: job not found'),
   'job-failed': notApplied('unknown'),
@@ -81,7 +81,7 @@ const grpcForms = {
   'access-changed': notApplied('invalidArgument', 'etcdserver: revision of auth store is old'),
   'access-unconfirmed': maybeApplied('failedPrecondition'),
 
-  // Clients run their transactions themselves, so a server sends it only for a backup.
+  // Clients detect the conflicts of their transactions themselves. A server sends this code only for backups and restores.
   conflict: notApplied('aborted'),
 
   'member-not-found': notApplied('notFound', 'etcdserver: member not found'),
@@ -148,7 +148,7 @@ const grpcForms = {
   'flag-invalid': notApplied('unknown'),
 } as const satisfies Record<ErrorCode, GrpcForm>
 
-/** For clients: the code of the error with this text of etcd. Codes that share a text differ in their outcome. */
+/** Returns the error code for a text of etcd, for clients. `outcome` chooses among the codes that share a text. */
 export function codeOfText(text: string, outcome: string | undefined): ErrorCode | undefined {
   const codes = codesOfTexts.get(text)
   return codes?.find((code) => grpcForms[code].outcome === outcome) ?? codes?.[0]
@@ -185,7 +185,7 @@ export function toGrpcError(
   return new GrpcError(form.status, form.text, trailers)
 }
 
-/** For a call that succeeds, although its node could not check something that it relies on. */
+/** Sets the trailer `quorate-warning` on a call that succeeds although its node could not check a precondition. */
 export function warnCaller(call: Pick<GrpcCall, 'setTrailer'>, warning: string | undefined): void {
   if (warning !== undefined) call.setTrailer('quorate-warning', headerText(warning))
 }

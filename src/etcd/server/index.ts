@@ -15,7 +15,7 @@
  * 6. While access control is on, nobody reads or writes without permission. A method without an access rule is refused.
  *
  * Reading order:
- * - node.ts: the needs of the services. methods.ts: the steps that all methods share.
+ * - node.ts: what the services need from their node. methods.ts: the steps that all methods share.
  * - access.ts: the permission for each method, and the checks of reads and writes. watch-access.ts: the same for watchers.
  * - One file for each service: kv.ts with range-stream.ts, watch.ts, lease.ts, cluster.ts, maintenance.ts, auth.ts.
  *   records.ts, jobs.ts, backup.ts and log.ts are Quorate's own.

@@ -45,19 +45,19 @@ type Handle = (calls: InnerCalls, request: Uint8Array) => Promise<Uint8Array>
 /** The methods that a service calls on behalf of its clients. */
 export interface InnerMethods {
   readonly node: EtcdNode
-  /** These check what the client may do. */
+  /** The public methods, which check the client's permissions. */
   readonly checked: GrpcServices
-  /** To undo what was done for a client, also when it has lost its permission meanwhile. */
+  /** The KV methods without permission checks. They undo what was done for a client, even if it has lost its permission. */
   readonly unchecked: GrpcServices
 }
 
-/** `checked`: the methods that all clients call. */
+/** Adds unchecked KV methods to `checked`, the methods that all clients call. */
 export function innerMethods(node: EtcdNode, checked: GrpcServices): InnerMethods {
   const { access: _, ...withoutAccess } = node
   return { node, checked, unchecked: new Map(kvService(withoutAccess)) }
 }
 
-/** A unary method that consists of calls to `methods`. It may wait for other clients. */
+/** Returns a unary method that consists of calls to `methods`. It is marked as endless, because it may wait for other clients. */
 export function withInnerCalls(methods: InnerMethods, handle: Handle): GrpcMethod {
   const method = unary(methods.node, writeRules, (request, call) => {
     const calls = new InnerCalls(methods, call)
@@ -69,17 +69,17 @@ export function withInnerCalls(methods: InnerMethods, handle: Handle): GrpcMetho
 
 /**
  * The calls that a service makes on behalf of its client. They go through the public methods with the user of the client, so they
- * are checked like its own calls. As for a stream, a member's token needs to be valid only at the beginning: a client may wait
- * for longer than it lives.
+ * are checked like its own calls. As for a stream, a token that a member has issued needs to be valid only at the beginning,
+ * because the wait may outlast it.
  *
- * A deadline of the client cancels them through `cancel`, and does not shorten them: a service that knows whether its write was
- * applied can undo it.
+ * A deadline of the client cancels them through `cancel`, but does not shorten their timeouts: a service must learn whether its
+ * write was applied in order to undo it.
  */
 export class InnerCalls {
   readonly #methods: InnerMethods
   readonly #client: Client
   readonly #user: StreamUser | undefined
-  /** These calls undo something. */
+  /** True for the calls of `forUndo`. */
   readonly #isUndo: boolean
   #isCancelled = false
   #watch: InnerWatch | undefined
@@ -91,7 +91,7 @@ export class InnerCalls {
     this.#isUndo = isUndo
   }
 
-  /** The client waits no longer. Reads that wait fail, and writes complete. */
+  /** Called when the client stops waiting. An open watch fails, but writes that are under way complete. */
   cancel(): void {
     this.#isCancelled = true
     this.#watch?.fail(cancelledError())
@@ -113,8 +113,8 @@ export class InnerCalls {
   }
 
   /**
-   * Calls that undo something. They need no permission, go on when the client has cancelled its own, and wait for a leader if
-   * there is none.
+   * Returns calls for undoing a write. They need no permission, go on when the client has cancelled its own, and wait for a
+   * leader if there is none.
    */
   forUndo(): InnerCalls {
     const { path, peer, clientName } = this.#client
@@ -163,7 +163,7 @@ export class InnerCalls {
     return wholeResponse(await method.handle(request, this.#callTo(path)))
   }
 
-  /** Errors: those of `StreamUser`. */
+  /** The client's user, or undefined while access control is off. Errors: those of `StreamUser`. */
   get #userName(): string | undefined {
     return this.#methods.node.access?.control.isEnabled ? this.#user?.name : undefined
   }
@@ -174,10 +174,10 @@ export class InnerCalls {
     const userName = (): string | undefined => this.#userName
     return {
       path,
-      // The numbered request of a session is the client's call, and not one of the calls behind it.
+      // The session metadata is dropped, because a request number belongs to the client's call and not to its inner calls.
       metadata: without(client.metadata, (name) => name.startsWith('quorate-') || isCredential(name)),
       peer: client.peer,
-      /** Instead of the token. */
+      /** The user is passed like the name in a certificate, because the token may expire during the wait. */
       get clientName() {
         return userName()
       },
@@ -251,7 +251,7 @@ export class InnerWatch implements GrpcStream {
 
   setHandlers(handlers: GrpcStreamHandlers): void {
     this.#handlers = handlers
-    // The service may have refused the call before.
+    // The service may have refused the call before it sets its handlers.
     if (this.#error !== undefined) this.fail(this.#error)
   }
 
@@ -296,7 +296,7 @@ export class InnerWatch implements GrpcStream {
   }
   onCancel(): void {}
   setTrailer(): void {}
-  /** A few requests are all that this client sends. */
+  /** Does nothing, because this client sends only a few requests. */
   pauseReading(): void {}
   resumeReading(): void {}
 

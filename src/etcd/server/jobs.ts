@@ -34,7 +34,7 @@ import {
 import type { EtcdNode } from './node.ts'
 import { attachedRecords, hostOf } from './records.ts'
 
-/** A stream reads no further requests while so many wait for their read barrier. */
+/** A watch stream stops reading while this many of its requests wait for their read barrier. */
 const pendingRequestsMax = 16
 
 /** quorate.Jobs of docs/quorate.proto. `etcd/job-service` does the work. */

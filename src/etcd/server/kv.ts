@@ -140,7 +140,7 @@ function readRange(
   call: GrpcCall,
 ): UnaryResponse | Promise<UnaryResponse> {
   checkRead(node, call, operation)
-  // Taken together with the first slice, so that a watch from the next revision misses nothing.
+  // The header is taken in the same turn as the first slice, so that a watch from the next revision misses nothing.
   const header = headerAt(node, node.core.revision)
   const writer = new RangeResponseWriter(header)
   const slices = node.core.range(operation, writer)

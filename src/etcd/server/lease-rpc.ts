@@ -115,7 +115,10 @@ function lookUp(node: LeaseNode, kind: LeaseRpc, leases: readonly LeaseId[]): (n
   return leases.map((id) => node.core.renewLease(id, nowMs) || undefined)
 }
 
-/** Between its election and the start of its lease clocks, a leader knows that a lease exists but not its remaining time. */
+/**
+ * Returns the seconds left of a lease, or undefined if it does not exist. Throws `not-leader` between the election and the start
+ * of the lease clocks, when the leader does not know them.
+ */
 function remaining(node: LeaseNode, id: LeaseId, nowMs: number): number | undefined {
   const lease = node.core.leaseTimes(id, nowMs)
   if (lease !== undefined && lease.remainingSeconds === undefined)

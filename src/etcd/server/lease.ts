@@ -29,7 +29,7 @@ import type { EtcdNode } from './node.ts'
 
 /** Attempts to find a free random id. */
 const idAttemptsMax = 8
-/** Keep-alives of one stream that wait for the current renewal. At half of this limit the stream stops reading. */
+/** Limit for the keep-alives of one stream that wait for the current renewal. At half of it, the stream stops reading. */
 const keepAlivesWaitingMax = leasesPerRpcMax
 /** Leases whose keys are checked in one turn of the event loop. */
 const leasesPerTurn = 100
@@ -80,7 +80,7 @@ async function grant(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise
 async function confirmFree(node: EtcdNode, call: GrpcCall, id: LeaseId): Promise<void> {
   const [seconds] = await askAboutLeases(node, 'remaining', [id], waitOptions(node, call)).catch(
     (error: unknown) => {
-      // Nothing has been proposed yet.
+      // Nothing has been proposed yet, so the error must say that the write had no effect.
       throw isQuorateError(error, 'timeout') ? new QuorateError('leader-wait-timeout', error.message) : error
     },
   )
@@ -223,7 +223,7 @@ class KeepAliveConnection implements GrpcStreamHandlers {
     const catchingUp = awaitPermissions(node)
     if (catchingUp !== undefined) await catchingUp
     this.#checkAccess(ids)
-    // Taken before the renewal, because the header must not have a newer revision than the renewal saw.
+    // The header is taken before the renewal, because it must not have a newer revision than the renewal saw.
     const header = headerAt(node, node.core.revision)
     const seconds = await askAboutLeases(node, 'renew', ids, waitOptions(node, this.#stream))
     if (this.#isClosed) return

@@ -15,9 +15,9 @@ import type { EtcdNode, ShownLog } from './node.ts'
 
 const entriesDefault = 100
 const entriesMax = 1_000
-/** A response ends before the entry that would exceed this, but has at least one. */
+/** Limit for the size of a response. Its first entry is sent even if it is larger. */
 const responseBytesMax = 1024 * 1024
-/** Payloads that one response may read, and one step of it. Between two steps, other work has its turn. */
+/** Limits for the bytes of entries that one response reads, and that it reads before it yields to other work. */
 const readBytesMax = 16 * 1024 * 1024
 const stepBytes = 128 * 1024
 const waitMsMax = 5_000
@@ -32,13 +32,13 @@ async function read(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise<
   const log = logOf(node, request)
   if (request.wait && request.first > 0) {
     await waitForEntry(log, request.first, call)
-    // The client may have lost the role meanwhile.
+    // The client may have lost the role root during the wait.
     await requireRoot(node, call, true)
   }
   return encodeLogResponse(await responseTo(node, log, request, call))
 }
 
-/** Errors: `unimplemented`, `log-index-out-of-range`. */
+/** Returns the log that the request names. Errors: `unimplemented`, `log-index-out-of-range`. */
 function logOf({ group, readLog, redisLog }: EtcdNode, { redis }: LogRequest): ShownLog {
   if (readLog === undefined) throw new QuorateError('unimplemented', 'this member does not show its log')
   const log = redis ? redisLog?.() : { group, read: readLog, describe: describeCommand }
@@ -94,10 +94,10 @@ async function readEntries(
     try {
       step = await readLog(next, end, stepBytes)
     } catch (error) {
-      // A new leader has replaced the rest.
+      // A new leader has replaced the remaining entries.
       if (isQuorateError(error, 'log-index-out-of-range')) break
       if (!isQuorateError(error, 'log-released')) throw error
-      // A snapshot has replaced these entries. A response has no gap.
+      // A snapshot has replaced these entries. A response has no gap, so it ends here or begins after them.
       if (entries.length > 0) break
       next = Math.max(next + 1, group.status().firstIndex)
       continue
@@ -115,7 +115,7 @@ async function readEntries(
   return entries
 }
 
-/** An entry as the API shows it. An entry of a newer build says so. */
+/** Returns an entry as the API shows it. A command that this build cannot decode gets the kind `unknown`. */
 export function describeEntry(
   entry: LoggedEntry,
   values: boolean,

@@ -134,7 +134,7 @@ async function defragment(node: EtcdNode, call: GrpcCall): Promise<Uint8Array> {
   return encodeHeaderResponse({ header: undefined })
 }
 
-/** Includes all stored versions, so a compaction changes the hash. */
+/** Serves Hash. It covers all stored versions, so a compaction changes the hash. */
 function hash(node: EtcdNode, call: GrpcCall): Uint8Array | Promise<Uint8Array> {
   const header = headerAt(node, node.core.revision)
   return inSlices(bulkTurns(node), call, node.core.hash(0), (result) =>

@@ -11,7 +11,7 @@ import {
 import { headerAt, localRules, unary, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 
-/** quorate.Members of docs/quorate.proto: who is well, in the view of this member, and who may join without a vote. */
+/** quorate.Members of docs/quorate.proto: the health of all members as this one sees it, and the admission of data members. */
 export function membersViewService(node: EtcdNode): [string, GrpcMethod][] {
   const view = (bytes: Uint8Array): Uint8Array => {
     decodeMembersViewRequest(bytes)

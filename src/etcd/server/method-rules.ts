@@ -7,11 +7,11 @@ import type { EtcdNode } from './node.ts'
 
 /**
  * The permission that a method needs:
- * - everyone, also without a user;
- * - every user, unless the service finds that the request needs more;
- * - users with the role root. This member first confirms that it knows all changes of users, because it may lag behind;
- * - the same, for what concerns only this member. It works without a majority, see `requireRoot`;
- * - for `checked`, only the service decides, because it depends on the request.
+ * - `everyone`: none, not even a user;
+ * - `users`: any user, unless the service finds that the request needs more;
+ * - `root`: the role root. This member may lag behind, so it first confirms that it knows all changes of users;
+ * - `localRoot`: the role root, for a call that concerns only this member. It works without a majority, see `requireRoot`;
+ * - `checked`: the service decides, because the permission depends on the request.
  */
 type MethodRule = 'everyone' | 'users' | 'root' | 'localRoot' | 'checked'
 
@@ -100,7 +100,7 @@ const methodRules: ReadonlyMap<string, MethodRule> = new Map(
   ),
 )
 
-/** Applies the rule of each method. A method without one fails the start. */
+/** Applies the rule of each method. A method without a rule fails an assertion when the node starts. */
 export function guardMethods(
   node: EtcdNode,
   methods: readonly (readonly [path: string, method: GrpcMethod])[],
@@ -146,22 +146,22 @@ function failInGrpc(error: unknown): never {
 /**
  * Resolves if the client has the role root now. This member may lag behind, so it first confirms its state with a majority.
  *
- * `isLocal`: the call concerns only this member. Without a majority, the state of this member decides, so that it can still be
- * saved. Then a client who has lost the role sees nothing that is newer than its loss.
+ * `isLocal`: the call concerns only this member. Without a majority, this member's own state decides, so that its data can still
+ * be saved. A client who has lost the role may then pass, but the member has nothing that is newer than that loss.
  */
 export async function requireRoot(node: EtcdNode, call: GrpcCall, isLocal = false): Promise<void> {
   if (node.access === undefined) return
   if (isLocal) await catchUp(node, call)
   else {
     await node.group.readBarrier(longWaitOptions(node, call)).catch((error: unknown) => {
-      // This code says that nothing was changed.
+      // Unlike `timeout`, this code tells the client that nothing was changed.
       throw isQuorateError(error, 'timeout') ? new QuorateError('leader-wait-timeout', error.message) : error
     })
   }
   checkUser(node, call, (control, user) => control.checkAdmin(user))
 }
 
-/** For long streams: the result throws when the client has lost the role root. See `StreamUser` for its token. */
+/** Returns a check for long streams, which throws once the client has lost the role root. See `StreamUser` for token expiry. */
 export function rootCheck({ access }: EtcdNode, call: GrpcCall): () => void {
   if (access === undefined) return () => undefined
   const user = new StreamUser(access, call)

@@ -55,7 +55,7 @@ export function sessionOf(metadata: CallMetadata): SessionStamp | undefined {
   return { session: BigInt.asUintN(64, BigInt(session)), request, answeredBelow }
 }
 
-/** 0 if the client sent none. */
+/** Returns the metadata `quorate-min-revision`, or 0 if the client sent none. */
 export function minRevisionOf(metadata: CallMetadata): number {
   return counterOf(metadata, 'quorate-min-revision') ?? 0
 }
@@ -199,14 +199,14 @@ export function waitOptions(node: EtcdNode, call: GrpcCall): CallOptions {
 }
 
 /**
- * The client's deadline, however late. For membership changes, which can take long. Without a deadline the request timeout
- * applies, as in etcd.
+ * The client's deadline, even if it exceeds the request timeout, for membership changes, which can take long. Without a deadline
+ * the request timeout applies, as in etcd.
  */
 export function longWaitOptions(node: EtcdNode, call: GrpcCall): CallOptions {
   return { timeoutMs: call.timeoutMs ?? waitOptions(node, call).timeoutMs }
 }
 
-/** `revision` is 0 where etcd omits it (Cluster). */
+/** Returns the header of a response. Pass the revision 0 where etcd omits it, as in the Cluster service. */
 export function headerAt(node: EtcdNode, revision: number): ResponseHeader {
   const { group } = node
   return { clusterId: group.clusterId, memberId: group.nodeId, revision, raftTerm: group.term }
@@ -221,7 +221,7 @@ export function leaseId(id: bigint): LeaseId {
 
 type Outcome = Exclude<Applied['result'], Refusal | { kind: 'doneBefore' }>
 
-/** Attempts of a write while permissions change. */
+/** Limit for the attempts of a write that is refused because permissions have changed since its check. */
 const attemptsMax = 10
 
 /**

@@ -15,7 +15,7 @@ import type {
   TransactionResult,
 } from '../mvcc/index.ts'
 
-/** The log of a Raft group, for people. */
+/** The log of a Raft group, as the service quorate.Log shows it. */
 export interface ShownLog {
   readonly group: Pick<Group<unknown>, 'status' | 'waitApplied'>
   read(first: number, end: number, bytesMax: number): Promise<readonly LoggedEntry[]>
@@ -40,13 +40,13 @@ export interface EtcdNode {
   readonly proposalFailed?: () => void
   /** Changes keys and appends records to topics. Default: the member has no topics. */
   readonly transact?: TransactRecords
-  /** Default: the member has no job queues. */
+  /** Serves the job queues. Default: the member has none. */
   readonly jobs?: JobService
-  /** Default: the member has no topics. */
+  /** Reads the topics for a backup. Default: the member has no topics. */
   readonly topicBackups?: TopicBackupSource
   /** One step of the restore of a topic. The step and the result are JSON. Default: the member has no topics. */
   readonly restoreTopic?: (step: string, batches: Uint8Array, timeoutMs: number) => Promise<string>
-  /** The Redis data of the cluster in parts. The last one has the summary. Default: the member has none. */
+  /** Yields the Redis data of the cluster in parts. The last part has the summary. Default: the member has none. */
   readonly redisBackup?: (
     acceptsImage: boolean,
   ) => AsyncIterable<{ readonly updates: Uint8Array; readonly image: Uint8Array; readonly summary: string }>
@@ -61,14 +61,14 @@ export interface EtcdNode {
   readonly viewMembers?: () => MembersView
   /** The facts of all nodes for `quorate doctor`, as a value for JSON. */
   readonly checkup?: (() => Promise<object>) | undefined
-  /** Resolves when a member may be added, because that takes nothing from Redis clients. Error: `cluster-unhealthy`. */
+  /** Resolves when a member can be added without making Redis data unavailable. Error: `cluster-unhealthy`. */
   readonly beforeGrowth?: () => Promise<void>
   /**
-   * Resolves when a member may be removed, because others have its data of Redis clients. For a silent one, it resolves with a
-   * warning instead. Error: `cluster-unhealthy`.
+   * Resolves when a member may be removed, because other members have its Redis data. If the member does not respond, the result
+   * is a warning. Error: `cluster-unhealthy`.
    */
   readonly drain?: (id: NodeId) => Promise<string | undefined>
-  /** Default: every member has all data. */
+  /** Controls on which nodes the replicas are. Default: every member has all data. */
   readonly placement?: Pick<
     PlacementControl,
     'view' | 'drain' | 'abandon' | 'cancel' | 'configure' | 'beforeRemoval'
@@ -77,17 +77,20 @@ export interface EtcdNode {
   readonly dataMembers?: {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */
     expect(peerUrl: string): Promise<void>
-    /** Resolves with false if there is no such data member. Errors: those of `check` and of a proposal. */
+    /** Removes a data member. Resolves with false if there is none with this id. Errors: those of `check` and of a proposal. */
     remove(id: NodeId, check: (() => void) | undefined): Promise<boolean>
   }
 }
 
-/** The caller has checked the operations. Errors: those of a proposal; `records-pending` if only the delivery took too long. */
+/**
+ * Commits a transaction together with records for topics. The caller has checked the operations. Errors: those of a proposal;
+ * `records-pending` if it is committed, but the delivery of the records took too long.
+ */
 export type TransactRecords = (
   transaction: TransactionOperation,
   records: readonly AttachedRecord[],
   options: CallOptions & {
-    /** Default: no limit. */
+    /** Limit for the size of the encoded command. Default: none. */
     readonly commandBytesMax?: number
     readonly guard?: WriteGuard | undefined
     /** Checks the permission, and returns the version of permissions at which the client had it. Default: no check. */
@@ -96,7 +99,7 @@ export type TransactRecords = (
 ) => Promise<{
   readonly revision: number
   readonly result: TransactionResult
-  /** In the order of the given records. Empty if the compares did not hold. */
+  /** Where each given record was appended, in the same order. Empty if the compares did not hold. */
   readonly records: readonly {
     readonly topic: string
     readonly partition: number
@@ -106,7 +109,7 @@ export type TransactRecords = (
 
 export interface AttachedRecord {
   readonly topic: string
-  /** Undefined: chosen by the key. */
+  /** Undefined: the record's key determines the partition. */
   readonly partition?: number | undefined
   readonly key?: Uint8Array | undefined
   readonly value?: Uint8Array | undefined
@@ -117,7 +120,7 @@ export interface AttachedRecord {
 /** The state of all topics, as lines of the backup. Their records stay readable until `close`. */
 export interface OpenBackup {
   readonly lines: Iterable<Uint8Array>
-  /** The keys that belong to that state, if the cluster can cut them. The caller must close the download. */
+  /** A snapshot of the keys that matches the state of the topics, if `cut` could take one. The caller must close it. */
   readonly keys?: { readonly download: SnapshotDownload; readonly revision: number }
   close(): void
 }
@@ -126,7 +129,7 @@ interface TopicBackupSource {
   open(timeoutMs: number): Promise<OpenBackup>
   /** Like `open`, with the keys. Ends with an error soon after `isWanted` has become false. */
   cut(timeoutMs: number, isWanted: () => boolean): Promise<OpenBackup>
-  /** Undefined: the topic was deleted. Error `offset-out-of-range`: old records were deleted meanwhile. */
+  /** Reads record batches. Returns undefined if the topic was deleted. Error `offset-out-of-range`: these records are gone. */
   read(
     partition: string,
     range: { readonly offset: number; readonly end: number; readonly bytesMax: number },
@@ -138,7 +141,7 @@ export type MembersView = Omit<MembersViewResponse, 'header'>
 export interface NodeAccess {
   readonly control: AccessControl
   readonly authenticator: Authenticator
-  /** Default: this node is the only one. */
+  /** Tells whether this node knows all acknowledged changes of permissions. Default: it does, because it is the only node. */
   readonly lease?: AccessLease | undefined
 }
 

@@ -9,7 +9,7 @@ import { headerAt, localRules, orThrow, streaming } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 import { type ResponseStream, serverStreaming } from './response-stream.ts'
 
-/** Compaction keeps everything that an open range reads. So a client that reads nothing for this long loses its stream. */
+/** A client that reads nothing for this long loses its stream, because an open range holds up compaction. */
 const stalledMsMax = 60_000
 
 /**
@@ -50,7 +50,7 @@ async function streamRange(node: EtcdNode, request: Uint8Array, responses: Respo
   }
 }
 
-/** A slow client can keep its stream open for long, so each message needs the permission. */
+/** Returns the permission check that runs before each message, because a slow client can keep its stream open for long. */
 function accessCheck({ access }: EtcdNode, { call }: ResponseStream, operation: RangeOperation): () => void {
   const user = access && new StreamUser(access, call)
   return () => {

@@ -2,18 +2,18 @@ import type { Time } from '../../base/io/index.ts'
 import { assert, QuorateError, RingQueue } from '../../base/util/index.ts'
 import type { GrpcUnaryCall, UnaryResponse } from '../../net/grpc/index.ts'
 
-/** Response bytes that start in one turn of the event loop: about half a millisecond of work, like a slice of a large read. */
+/** Limit for the response bytes of the reads that start in one turn of the event loop: about half a millisecond of work. */
 const turnBytesMax = 128 * 1024
 /** Limit for unfinished reads of several slices. Each keeps in memory what it has read so far. */
 const slicedReadsMax = 16
 /** Limit for reads that have not started. */
 const waitingReadsMax = 10_000
-/** Waiting reads that one turn examines. */
+/** Limit for the waiting reads that one turn examines. */
 const examinedPerTurnMax = 64
 /** Smaller responses do not count towards `turnBytesMax`, so that small reads never make others wait. */
 const countedBytesMin = 16 * 1024
 
-/** Thousands of these can exist while clients read slowly, so each has a single promise. */
+/** A read that has not started. Thousands can wait while clients read slowly, so each has only one promise. */
 interface WaitingRead {
   readonly call: GrpcUnaryCall
   /** Start of the wait for `timeoutMs`. Time during which the connection has no send capacity does not count. */
@@ -36,7 +36,7 @@ type Read = () => UnaryResponse | Promise<UnaryResponse>
 export class ReadScheduler {
   readonly #time: Time
   readonly #waiting = new RingQueue<WaitingRead>(waitingReadsMax)
-  /** Starts the next slice of each unfinished read. */
+  /** One callback for each unfinished read, which starts its next slice. */
   readonly #nextSlices = new RingQueue<() => void>(slicedReadsMax)
   /** Reads that wait until their connection has send capacity. They are not in `#waiting`, but count towards its limit. */
   #waitingForCapacityCount = 0

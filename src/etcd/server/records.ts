@@ -55,7 +55,7 @@ async function transact(
   })
 }
 
-/** Topics have the access rules of Kafka. */
+/** Throws unless the client may write to all these topics, by Kafka's ACL rules. */
 function checkTopics(node: EtcdNode, acls: AclDirectory, call: GrpcCall, topics: ReadonlySet<string>): void {
   checkUser(node, call, (control, user) => {
     const source = { users: control, rules: () => acls.at(control.version) }

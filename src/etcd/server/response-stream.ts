@@ -28,7 +28,7 @@ export class ResponseStream implements Partial<GrpcStreamHandlers> {
     return this.#stream
   }
 
-  /** The call has ended, and `send` does nothing. */
+  /** True once the call has ended. `send` then does nothing. */
   get isClosed(): boolean {
     return this.#isClosed
   }

@@ -71,7 +71,7 @@ async function sendAll(
   }
 }
 
-/** The last blob is the checksum. */
+/** Yields the download in blobs, padded with zeros to a multiple of `alignment`, and then their SHA-256 as the last blob. */
 export async function* blobsOf(
   node: EtcdNode,
   download: SnapshotDownload,

@@ -21,20 +21,20 @@ import type { EtcdNode } from './node.ts'
 /** Every transaction may read this much, however small the store is. */
 const bytesAllowed = 256 * 1024 * 1024
 const keysAllowed = 100_000
-/** Beyond that, it may read the whole store this many times. */
+/** Above those amounts, a transaction may read the whole store this many times. */
 const storeReadsMax = 2
-/** So many single keys of the usual largest size are within `bytesAllowed`. */
+/** Up to this many reads of single keys are not measured: even at the default size limit, they stay within `bytesAllowed`. */
 const uncountedKeysMax = 128
 
-/** Error: `request-too-large`. */
+/** Throws `request-too-large` if a transaction that has read `bytes` is over the limit. */
 export function checkBytesRead(node: EtcdNode, bytes: number): void {
   if (bytes > bytesAllowed && bytes > storeReadsMax * node.maintenance.sizes().inUse)
     throw tooMuch(`${bytes} bytes`)
 }
 
 /**
- * Tries the reads of a transaction that writes on this member, in slices, before it goes into the log. Returns undefined for one
- * with few reads. Errors: `request-too-large`, and those of `checkWrite`.
+ * Measures the reads of a writing transaction on this member, in slices, before it goes into the log. Returns undefined if it has
+ * too few reads to exceed the limit. Errors: `request-too-large`, and those of `checkWrite`.
  */
 export function checkReadsOfWrite(
   node: EtcdNode,
@@ -69,7 +69,7 @@ interface Amount {
 }
 const nothing: Amount = { keys: 0, bytes: 0 }
 
-/** Adds the compares and the larger branch to `before`. */
+/** Returns `before` plus what the compares and the larger branch read. */
 function* measure(
   node: EtcdNode,
   transaction: TransactionOperation,

@@ -23,7 +23,7 @@ export class WatchAccess {
    */
   readonly #created: RingQueue<Watched | undefined>
   readonly #watched = new Map<number, Watched>()
-  /** Why watchers end that have lost their permission. */
+  /** The cancel reason of each watcher that has lost its permission, by watch id. */
   readonly #reasons = new Map<number, string>()
 
   constructor(access: NodeAccess, stream: GrpcStream, watchersMax: number) {
@@ -32,7 +32,7 @@ export class WatchAccess {
     this.user = new StreamUser(access, stream)
   }
 
-  /** Returns why a watcher must not be created, in etcd's words. Otherwise it must be created now. */
+  /** Returns why a watcher must not be created, in etcd's words. After undefined, the caller must create it at once. */
   refusalOf({ key, rangeEnd }: KeyInterval): string | undefined {
     const { control } = this.#access
     const { version } = control
@@ -45,8 +45,8 @@ export class WatchAccess {
   }
 
   /**
-   * Returns the output that the client may have. Undefined: it may not, and the watcher must be cancelled. Error: Unavailable if
-   * the client must open the stream again.
+   * Returns the output to send, or undefined if the user has lost the permission and the watcher must be cancelled. Error:
+   * Unavailable if the client must open the stream again.
    */
   filter(output: WatchOutput): WatchOutput | undefined {
     const { watchId } = output

@@ -19,9 +19,9 @@ import { WatchAccess } from './watch-access.ts'
 
 /** Responses that one stream sends before it yields to other streams. */
 const responsesPerTurnMax = 64
-/** Limit for the keys and range ends of all watchers. One of them can be as large as a request. */
+/** Limit for the keys and range ends of all watchers together. A single key can be as large as a request. */
 const watchedKeyBytesMax = 256 * 1024 * 1024
-/** Unread responses that reject a watcher over the limit. Beyond this the stream ends. */
+/** Limit for the refusals of watchers that are not sent yet. Beyond it, the stream ends. */
 const rejectionsWaitingMax = 1000
 const progressIntervalMinMs = 100
 /** Each stream adds a random part of the interval up to this, so that streams do not all report at the same time. */
@@ -49,17 +49,17 @@ class WatchConnection implements GrpcStreamHandlers {
   readonly #watch: WatchStream
   readonly #access: WatchAccess | undefined
   #progressTimer: Timer | undefined
-  /** Ends the stream at the expiry of its token, and not in place of its next event. */
+  /** Ends the stream as soon as its token expires, and not only when the next event is due. */
   #tokenWatch: Timer | undefined
   #isScheduled = false
   #isBlocked = false
   #isClosed = false
-  /** Watchers whose end has not been sent yet. */
+  /** Number of watchers whose end has not been sent yet. */
   #watchers = 0
-  /** Creations that went to the state machine, and those of them that are acknowledged. */
+  /** Number of create requests that went to the state machine, and of those that it has answered. */
   #creations = 0
   #settledCreations = 0
-  /** Creations that this service refuses, each with the number of earlier ones. The responses keep the order of the requests. */
+  /** Create requests that this service refuses itself. Each is answered after the first `after` creations, to keep the order. */
   readonly #rejections: { readonly after: number; readonly reason: string }[] = []
   /** Set while a creation waits for the latest permissions: the requests that have arrived since. */
   #deferred: Uint8Array[] | undefined
@@ -126,7 +126,10 @@ class WatchConnection implements GrpcStreamHandlers {
     if (request.progressNotify) this.#progressTimer ??= this.#startProgressTimer()
   }
 
-  /** Later requests wait too, because the responses keep their order. Without a majority, what this member knows decides. */
+  /**
+   * Tries a create request again once this member has caught up with the permissions, or has failed to for lack of a majority.
+   * Later requests wait meanwhile, so that the responses keep their order.
+   */
   async #createAfter(catchingUp: Promise<void>, request: WatchCreateRequest): Promise<void> {
     const deferred: Uint8Array[] = []
     this.#deferred = deferred
@@ -177,7 +180,7 @@ class WatchConnection implements GrpcStreamHandlers {
 
   #sendResponses(): void {
     const { time } = this.#node
-    // A response can be large, or need a search.
+    // The turn has a time limit too, because a response can be large or need a search in the store.
     const endMs = time.monotonicMs() + schedulerOf(time).etcd.sliceMs
     for (let count = 0; count < responsesPerTurnMax && (count < 2 || time.monotonicMs() < endMs); count++) {
       if (this.#isBlocked || this.#isClosed) return
@@ -212,7 +215,7 @@ class WatchConnection implements GrpcStreamHandlers {
     return responseOf(this.#node, output)
   }
 
-  /** Cancels the watchers whose user has lost the permission. */
+  /** Returns the next output that the user may see. Cancels the watchers whose user has lost the permission. */
   #nextOutput(): WatchOutput | undefined {
     for (;;) {
       const output = this.#watch.next(this.#node.options.requestBytesMax)
@@ -224,7 +227,7 @@ class WatchConnection implements GrpcStreamHandlers {
   }
 }
 
-/** The codec clamps larger ids. The responses would have another id than the request, and the client would miss its events. */
+/** Refuses an id that the codec may have clamped: the responses would have another id, and the client would miss its events. */
 function refusalOfId(watchId: number): string | undefined {
   if (Math.abs(watchId) < Number.MAX_SAFE_INTEGER) return undefined
   return 'quorate: a watch id must be between -(2^53 - 1) and 2^53 - 1; with 0, the server chooses one'
