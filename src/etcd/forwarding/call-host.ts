@@ -31,12 +31,12 @@ interface CallHostOptions {
 interface OpenCall {
   readonly call: HostedCall
   usedMs: number
-  /** Undefined once the call has begun. */
+  /** Starts a unary call that waits for its first `read`. Undefined once the call has begun. */
   begin: (() => Promise<void>) | undefined
 }
 
 const callsMax = 65_536
-/** While so much waits to be fetched, further large responses are refused. */
+/** While this many bytes of responses wait for data nodes to fetch them, further large responses are refused. */
 const heldBytesMax = 512 * 1024 * 1024
 /** A data node sends a step at least every `stepWaitMs`, so it has gone if there is none for this long. */
 const idleMsMax = 3 * stepWaitMs
@@ -61,7 +61,7 @@ export class CallHost {
 
   async #respond(request: Uint8Array): Promise<Uint8Array> {
     const { head: step, messages: views } = decodeParcel<Step>(request)
-    // A service may keep a message, which must not keep a whole read in memory.
+    // The messages are copied, because a service may keep one, and a view would keep the whole received buffer in memory.
     const messages = views.map((message) => copyBytes(message))
     if (step.kind === 'open') {
       const kind = this.#open(step, messages[0] ?? emptyBytes)
@@ -82,7 +82,7 @@ export class CallHost {
     return encodeParcel(head, responses)
   }
 
-  /** After each of its errors, the call has not run. */
+  /** Registers a call, starts it if it is a stream, and returns its kind. If this throws, the call has not run. */
   #open(opening: Opening & { readonly id: string }, request: Uint8Array): GrpcMethod['kind'] {
     const { services, group, time } = this.#options
     const method = services.get(opening.path)

@@ -17,7 +17,7 @@ import { VoterCheck } from './voter-check.ts'
 /** Unary methods that may run twice. */
 const readPaths =
   /\/(?:Range|MemberList|Status|LeaseTimeToLive|LeaseLeases|Authenticate|View|Leader|Get|List|Inspect|Children|Describe)$/
-/** Each has up to two RPCs pending, and the node needs some for itself. */
+/** Limit for open forwarded calls. Each has up to two RPCs pending, and the node needs some RPCs for itself. */
 const callsMax = 4_096
 
 /** Returns services with the methods of `services`, which pass every call to a voter. */
@@ -89,7 +89,7 @@ class StreamRelay {
   #requests: Uint8Array[] = []
   #requestBytes = 0
   #isHalfCloseDue = false
-  /** Also before the call is open. */
+  /** True while requests are being sent, and until the call is open. */
   #isSending = true
   #isClosed = false
   #drained: (() => void) | undefined
@@ -137,7 +137,10 @@ class StreamRelay {
     }
   }
 
-  /** False after some seconds without it. Then the voter has heard that the call is still wanted. */
+  /**
+   * Resolves with whether the client's send buffer has drained. If it has not after `stepWaitMs`, an empty step first tells the
+   * voter that the call is still wanted.
+   */
   async #awaitDrain(): Promise<boolean> {
     const drained = Promise.withResolvers<boolean>()
     let isDrained = false

@@ -28,7 +28,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   readonly peer: string
   readonly clientName: string | undefined
   readonly timeoutMs: number | undefined
-  /** The data node holds back the requests of a client that does not read. */
+  /** Always true, because the data node holds back the requests of a client that does not read. */
   readonly hasSendCapacity = true
   isCancelled = false
   bufferedBytes = 0
@@ -39,7 +39,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   readonly #cancelCallbacks: (() => void)[] = []
   readonly #waiters = new Set<() => void>()
   #handlers: GrpcStreamHandlers | undefined
-  /** `undefined` stands for the half-close. */
+  /** Requests that the service has not taken yet. `undefined` stands for the half-close. */
   readonly #requests: (Uint8Array | undefined)[] = []
   readonly #responses: Uint8Array[] = []
   #ending: StepResponse['ending']
@@ -99,7 +99,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
     if (this.#ending !== undefined) return
     this.isCancelled = true
     for (const callback of this.#cancelCallbacks.splice(0)) callback()
-    // A write may still be applied.
+    // A write may still be applied, so the error has the outcome `unknown`.
     const { message, trailers } = toGrpcError(
       new QuorateError('connection-lost', 'the voter has ended the call'),
       'write',
@@ -128,7 +128,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   }
 
   setHandlers(handlers: GrpcStreamHandlers): void {
-    // The service may have refused the call before.
+    // The service may have refused the call before it sets its handlers.
     if (this.#ending === undefined) this.#handlers = handlers
     else handlers.onClose(this.#ending.status)
   }
@@ -172,7 +172,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
     this.#wake()
   }
 
-  /** Without a status, the call was cancelled. Only if this node stops does a client hear of that. */
+  /** Ends the call. `status` is undefined for a cancelled call, whose client gets Unavailable only if this node is stopping. */
   #close(status: GrpcStatus | undefined, text: string): void {
     if (this.#ending !== undefined) return
     this.#ending = { status: status ?? grpcStatus.unavailable, text, trailers: [...this.#trailers] }

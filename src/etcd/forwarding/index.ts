@@ -3,6 +3,8 @@
  * connections, so they need no second certificate or address, and the simulator runs them. The voter runs its own services
  * with the caller's token, certificate name and address.
  *
+ * A call is a series of *steps*, each one RPC to the voter: `open`, `send` (requests), `read` (responses) and `cancel`.
+ *
  * Invariants
  * 1. A step is sent once. If one is lost, the call ends with Unavailable, as if the client had lost its own connection.
  * 2. A call goes to another voter only if it has not run, or only reads.

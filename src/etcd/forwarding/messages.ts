@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, utf8Encode } from '../../base/util/index.ts'
 import { objectOf } from '../../cluster/catalog/index.ts'
 import type { GrpcStatus } from '../../net/grpc/index.ts'
 
-/** Each step and each response is `sized JSON | sized gRPC message...`. */
+/** Names and values of gRPC metadata. */
 
 type Pairs = readonly (readonly [string, string])[]
 
@@ -13,18 +13,18 @@ export interface Opening {
   readonly peer: string
   readonly clientName?: string | undefined
   readonly timeoutMs?: number | undefined
-  /** The voter refuses the call without a leader, because another voter may have one. */
+  /** If true, a voter that knows no leader refuses the call, because another voter may know one. */
   readonly prefersLeader: boolean
-  /** The data node understands `restBytes`. */
+  /** True if the data node understands `restBytes`, so that a large message may be sent in parts. */
   readonly acceptsParts?: boolean
   /**
-   * A unary call begins only with its first `read`. So an opening that has waited at a paused voter does nothing if the data node
-   * has given up meanwhile. Builds without this field begin at once.
+   * If true, a unary call begins only with its first `read`. So an `open` that has waited at a paused voter does nothing if the
+   * data node has given up meanwhile. Builds without this field begin at once.
    */
   readonly isDeferred?: boolean
 }
 
-/** The opening of a unary call has its request. Unless it is deferred, it is also the first `read`. */
+/** One RPC of a forwarded call. The `open` of a unary call carries its request, and is also its first `read` unless deferred. */
 export type Step = { readonly id: string } & (
   | ({ readonly kind: 'open' } & Opening)
   | { readonly kind: 'send'; readonly isLast: boolean }
@@ -36,24 +36,25 @@ export interface StepResponse {
   readonly ending?:
     | { readonly status: GrpcStatus; readonly text: string; readonly trailers: Pairs }
     | undefined
-  /** The last message is incomplete: so many more of its bytes begin the next responses. */
+  /** Set if the last message is incomplete: the number of its bytes that the next responses bring. */
   readonly restBytes?: number | undefined
   /** After `send`: the service has not taken all messages yet. */
   readonly isPaused?: boolean
 }
 
+/** A step or its response, with gRPC messages. On the wire: `sized JSON of the head | sized gRPC message...`. */
 export interface Parcel<Head> {
   readonly head: Head
   readonly messages: readonly Uint8Array[]
 }
 
-/** Begins the text of the error `unimplemented` if it is final. A voter that is starting has that code too. */
+/** Start of the text of an `unimplemented` error that is final. A voter that is still starting sends that code too. */
 export const noMethodText = 'the voter has no method'
-/** A voter holds a step for at most this long. */
+/** A voter responds to a step after at most this long, even if it has nothing to send. */
 export const stepWaitMs = 5_000
-/** Beyond this, the sender of a stream's messages waits. */
+/** When this many bytes of a stream's messages are buffered, their sender waits. */
 export const bufferBytesMax: number = 256 * 1024
-/** The messages of one response to a `read`. An RPC of this size travels whole. */
+/** Limit for the messages in one response to a `read`. An RPC of this size travels in one piece. */
 export const parcelBytesMax: number = 3 * 1024 * 1024
 
 export function encodeParcel(head: Step | StepResponse, messages: readonly Uint8Array[] = []): Uint8Array {

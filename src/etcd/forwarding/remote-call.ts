@@ -20,12 +20,12 @@ export interface RemoteCallOptions {
   readonly entropy: Entropy
 }
 
-/** All that the services read. */
+/** The gRPC metadata that is forwarded: all names that the services read. */
 const metadataNames = [
   ...['token', 'authorization', 'hasleader', 'quorate-deadline'],
   ...['quorate-session', 'quorate-request', 'quorate-answered-below', 'quorate-min-revision'],
 ]
-/** Methods whose clients wait for changes in the cluster. A download needs only its voter. */
+/** Methods whose clients wait for changes in the cluster, so their voter must stay current. A download does not need that. */
 const waitingPaths = /\/(?:Watch|LeaseKeepAlive|Lock|Campaign|Observe)$/
 const notRunCodes: readonly ErrorCode[] = ['no-leader', 'unimplemented']
 const lostCodes: readonly ErrorCode[] = ['timeout', 'connection-lost']
@@ -36,7 +36,7 @@ const searchMsMax = 7_000
 const leaderSearchMs = 300
 const retryMs = 50
 
-/** One call at a voter. `cancel` must follow, however it ends. */
+/** One call that this data node forwards to a voter. The owner must call `cancel` at the end, however the call ends. */
 export class RemoteCall {
   /** Rejects with `outcome-unknown` when the voter of a waiting call has fallen behind. It never resolves. */
   readonly abandoned: Promise<never>
@@ -45,10 +45,10 @@ export class RemoteCall {
   readonly #options: RemoteCallOptions
   readonly #check: VoterCheck
   readonly #isWaiting: boolean
-  /** Undefined unless the call may be open there. */
+  /** The voter and the call's id there, as long as the call may be open at that voter. */
   #at: { readonly voter: NodeId; readonly id: string } | undefined
   #stopChecking: (() => void) | undefined
-  /** A response that arrives in parts. */
+  /** The buffer of a message that has arrived only in part. */
   #partial: Uint8Array | undefined
   #isCancelled = false
 
@@ -67,8 +67,8 @@ export class RemoteCall {
   }
 
   /**
-   * Tries the voters in turn. Errors if the call has not run: `no-leader`, `leader-wait-timeout`, `unimplemented`, `overloaded`,
-   * `cancelled`. Otherwise `outcome-unknown`.
+   * Opens the call at the first voter that takes it. Errors if the call has not run: `no-leader`, `leader-wait-timeout`,
+   * `unimplemented`, `overloaded`, `cancelled`. Otherwise `outcome-unknown`.
    */
   async open(messages: readonly Uint8Array[], mayRunTwice: boolean): Promise<Parcel<StepResponse>> {
     const { core, time } = this.#options
@@ -95,7 +95,7 @@ export class RemoteCall {
     throw new QuorateError('cancelled', '')
   }
 
-  /** The messages of the result are whole. Error `outcome-unknown`. */
+  /** Sends one step, and resolves with the voter's response, whose messages are complete. Error: `outcome-unknown`. */
   async step(
     step: { readonly kind: 'read' } | { readonly kind: 'send'; readonly isLast: boolean },
     messages: readonly Uint8Array[] = [],
@@ -144,12 +144,12 @@ export class RemoteCall {
     if (elapsedMs < (needsLeader ? leaderSearchMs : searchMsMax)) return
     if (cause.message.startsWith(noMethodText)) throw cause
     if (lostCodes.includes(cause.code)) throw lostError(cause.message)
-    // etcd tells a waiting client of a missing leader only if it has asked for that, and its clients then stop watching.
+    // etcd's clients stop watching after "no leader". So, as in etcd, a waiting call gets that error only with `hasleader`.
     const code = this.#isWaiting && !needsLeader ? 'leader-wait-timeout' : 'no-leader'
     throw new QuorateError(code, `this data node reaches no voter: ${cause.message}`)
   }
 
-  /** If the message is lost, the voter ends the call after some seconds. */
+  /** Cancels the call at its voter. If that step is lost, the voter ends the idle call after some seconds. */
   #leaveVoter(): void {
     const at = this.#at
     this.#at = undefined

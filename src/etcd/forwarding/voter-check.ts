@@ -8,7 +8,7 @@ interface VoterCheckOptions {
 }
 
 interface CheckedVoter {
-  /** One for each call. */
+  /** For each waiting call at the voter, the function that ends it. */
   readonly ends: Set<() => void>
   timer: Timer | undefined
 }
