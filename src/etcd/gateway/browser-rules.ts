@@ -6,7 +6,7 @@ import type { TLSSocket } from 'node:tls'
 export interface BrowserRules {
   /** Origins of web pages that may call the API, such as `https://console.example.com`. */
   readonly origins: ReadonlySet<string>
-  /** Names of this server in the header `Host`. Only checked without TLS. None: all. */
+  /** The names that the header `Host` may have. Only checked without TLS. An empty set allows all. */
   readonly hosts: ReadonlySet<string>
   /** The host names in the URLs that this member advertises, in lower case. */
   readonly ownNames: ReadonlySet<string>
@@ -105,7 +105,7 @@ function whitelistRefusalOf(rules: BrowserRules, host: string): string | undefin
   return `--host-whitelist of this server does not contain ${JSON.stringify(name)}`
 }
 
-/** Whether no stranger can let this name resolve to this server. Names without a dot cannot be registered. */
+/** Whether this name is safe from DNS rebinding, because no stranger controls it. Names without a dot cannot be registered. */
 function isOwnName({ ownNames }: BrowserRules, name: string): boolean {
   if (name === '') return false
   return isIP(name) !== 0 || !name.includes('.') || name.endsWith('.localhost') || ownNames.has(name)

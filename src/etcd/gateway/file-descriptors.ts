@@ -16,7 +16,7 @@ import {
 
 export interface ProtoFile {
   readonly name: string
-  /** FileDescriptorProto */
+  /** The file as an encoded FileDescriptorProto. */
   readonly bytes: Uint8Array
   /** Files that it imports. */
   readonly imports: readonly string[]
@@ -30,7 +30,7 @@ const fileNames: Readonly<Record<string, string>> = {
   mvccpb: 'etcd/api/mvccpb/kv.proto',
   authpb: 'etcd/api/authpb/auth.proto',
 }
-/** Messages in another package than the first message that contains them. */
+/** The packages of the messages that do not belong to the package of the first message that contains them. */
 const packages: Readonly<Record<string, string>> = {
   KeyValue: 'mvccpb',
   Event: 'mvccpb',
@@ -58,11 +58,10 @@ const [optionalLabel, repeatedLabel] = [1, 3]
 /** One field of a message: its number and its value. An embedded message is already encoded. */
 export type Part = readonly [number: number, value: number | string | Uint8Array]
 
-/** Encodes a message. */
 export function encodeParts(parts: readonly Part[]): Uint8Array {
   writer.begin()
   for (const [number, value] of [...parts].reverse()) {
-    // The presence of a number counts, also if it is 0.
+    // A 0 is written too, because descriptors distinguish it from a missing field.
     if (typeof value === 'number') writer.u32Always(number << 3, value)
     else if (typeof value === 'string') writer.textAlways((number << 3) | 2, value)
     else writer.byteStringAlways((number << 3) | 2, value)
@@ -117,7 +116,7 @@ class FileBuilder {
     const services = [...new Set(this.methods.map(({ service }) => service))].map(
       (service): Part => [6, this.#service(service)],
     )
-    // Those inside of messages are already part of them.
+    // Nested enumerations, whose names have a dot, are already part of their messages.
     const enumerations = [...this.#enumerations].filter((one) => !one.name.includes('.'))
     const bytes = encodeParts([
       [1, name],
@@ -211,7 +210,7 @@ class FileBuilder {
     ])
   }
 
-  /** Also imports the file of the message. */
+  /** Returns the full name of a message, and adds its file to the imports. */
   #typeName(message: MessageDescriptor): string {
     const owner = present(this.#owners.get(message), 'every message has a package')
     if (owner !== this.#package) this.#imports.add(fileNameOf(owner))

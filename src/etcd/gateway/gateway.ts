@@ -23,7 +23,7 @@ import { type HeldBytes, JsonSplitter, readBody } from './request-body.ts'
 
 /** JSON is larger than the message that it describes: base64 adds a third, and names need space. */
 const jsonBytesPerMessageByte = 2
-/** Requests and responses that all calls hold together. Above it, further calls are refused. */
+/** Limit for the bytes of requests and responses that all calls hold together. Above it, further calls are refused. */
 const heldBytesMax = 256 * 1024 * 1024
 /** Time for a client to end its request after the response has ended. */
 const lingerMs = 1_000
@@ -43,7 +43,7 @@ export interface GatewayOptions {
 }
 
 export interface JsonCall extends Caller {
-  /** The body. */
+  /** The body of the request. */
   readonly text: string
   readonly token: string | undefined
   /** The name in the client's certificate. */
@@ -62,7 +62,7 @@ export interface JsonResult {
   readonly heldBytes: number
 }
 
-/** Errors: a GrpcError or a JsonError. */
+/** Serves a path outside the etcd API. Errors: a GrpcError or a JsonError. */
 export type JsonRoute = (call: JsonCall) => Promise<JsonResult>
 
 /** A method with messages that Quorate knows. */
@@ -78,7 +78,7 @@ export class Gateway {
   readonly #methods = new Map<string, MethodDescriptor>()
   /** The state of each open connection that its calls share, as in gRPC. */
   readonly #contexts = new Map<Socket, CallContext>()
-  /** Ends a stream that its client would keep open. */
+  /** For each stream that its client could keep open, a function that ends it. */
   readonly #streams = new Set<(error: GrpcError) => void>()
   readonly #held: HeldBytes = {
     bytes: 0,
@@ -113,7 +113,7 @@ export class Gateway {
     else this.#serveRoute(route, request, response).catch(fail)
   }
 
-  /** The server is shutting down. Calls that end by themselves still get their responses. */
+  /** Ends the open streams, because the server is shutting down. Calls that end by themselves still get their responses. */
   close(): void {
     const error = new GrpcError(grpcStatus.unavailable, 'the server is shutting down')
     for (const end of [...this.#streams]) end(error)
@@ -177,7 +177,7 @@ export class Gateway {
     }
   }
 
-  /** The call ends with the response, also when the client disconnects. */
+  /** Starts a local call. It is cancelled when the HTTP response closes, also because the client has disconnected. */
   #start(options: LocalCallOptions, { socket }: IncomingMessage, response: ServerResponse): LocalCall {
     const { calls } = this.#options
     let context = this.#contexts.get(socket)
@@ -204,7 +204,7 @@ export class Gateway {
     await this.#hold(message.length, sent)
   }
 
-  /** The client may send further requests while it reads the responses. */
+  /** Serves a method whose client may send further requests while it reads the responses. */
   async #serveOpenStream(
     method: KnownMethod,
     call: LocalCall,
@@ -246,7 +246,7 @@ export class Gateway {
     response.end()
   }
 
-  /** The client gets a moment to end its request, so that it can use the connection again. */
+  /** Gives the client a moment to end its request after the response, so that it can reuse the connection. Then destroys it. */
   #endRequest(request: IncomingMessage): void {
     if (request.complete) return
     const timer = this.#options.time.startTimer(lingerMs, () => request.destroy())
@@ -274,7 +274,7 @@ function forwardObjects(
       call.send(requestFromJson(text, type))
     }
   }
-  // The end may arrive while an object waits for the service.
+  // The end of the body may arrive while an object waits for the service, so both go through one chain of promises.
   let sent = Promise.resolve()
   request.on('data', (chunk: Buffer) => {
     if (call.ending !== undefined) return

@@ -62,7 +62,7 @@ export function sendError(response: ServerResponse, error: GrpcError, isStream =
   response.end(`${JSON.stringify(body)}${isStream ? '\n' : ''}`)
 }
 
-/** The status that the client gets for an error. Undefined: nothing, because it is a bug. */
+/** Returns the error that the client gets, or undefined if `thrown` is a bug. */
 export function grpcErrorOf(thrown: unknown): GrpcError | undefined {
   if (thrown instanceof JsonError) return new GrpcError(grpcStatus.invalidArgument, thrown.message)
   return thrown instanceof GrpcError ? thrown : undefined
@@ -83,7 +83,7 @@ export async function sendPieces(
     }
     piece = next
   }
-  // A response in one piece has a content-length.
+  // The last piece goes out with `end`, so that a response of one piece gets a content-length.
   if (isLast) {
     response.end(piece)
     await waitFor(response, 'finish', time)

@@ -3,7 +3,7 @@
  * such as `POST /v3/kv/range`, and gRPC reflection describes the services.
  *
  * Terms
- * - The *descriptors* of etcd-codec list methods and messages in etcd's words. messages.txt is their only source, so a method of
+ * - The *descriptors* of etcd/codec list methods and messages in etcd's words. messages.txt is their only source, so a method of
  *   the gRPC server also works here as soon as its messages are in that file.
  * - A *local call* passes through the gRPC server of this process.
  * - A *route* is a path outside the etcd API, such as those for topics. It gets the gateway's limits and rules for browsers.

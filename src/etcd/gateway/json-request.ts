@@ -72,7 +72,7 @@ class RequestReader {
     return value.items.flatMap((item) => this.#single(item, field))
   }
 
-  /** Returns nothing for an unknown name of an enumeration value. */
+  /** Returns the value as a list of one, or an empty list for an unknown name of an enumeration value. */
   #single(value: JsonValue, field: FieldDescriptor): readonly [Value] | readonly [] {
     if (field.message !== undefined) return [this.message(value, field.message)]
     if (field.enumeration !== undefined && value.kind === 'string') {
@@ -102,7 +102,7 @@ class RequestReader {
   }
 }
 
-/** Returns undefined if the value does not fit. */
+/** Converts a JSON value to a scalar of this kind. Returns undefined if it does not fit. */
 function scalarOf(value: JsonValue, kind: FieldKind): Scalar | undefined {
   switch (kind) {
     case 'bool':
@@ -132,7 +132,7 @@ function toNumber(value: bigint | undefined): number | undefined {
 const digitsMax = 20
 const numberCharactersMax = 100
 
-/** Reads 12, "12", 12.0 and 1.2e1. */
+/** Returns the integer in a value such as 12, "12", 12.0 or 1.2e1, or undefined if it has none within [min, max]. */
 function integerOf({ kind, text }: JsonValue, min: bigint, max: bigint): bigint | undefined {
   if ((kind !== 'number' && kind !== 'string') || text.length > numberCharactersMax) return undefined
   const parts = /^(-?)(0|[1-9][0-9]*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]+))?$/.exec(text)
@@ -149,7 +149,7 @@ function integerOf({ kind, text }: JsonValue, min: bigint, max: bigint): bigint 
   return value >= min && value <= max ? value : undefined
 }
 
-/** Accepts both alphabets, but not in one text. Padding is optional only if the length is no multiple of four. */
+/** Decodes base64 in the standard or the URL alphabet, but not a mix. Padding may be left out. Undefined: the text is invalid. */
 export function bytesFromBase64(text: string): Uint8Array | undefined {
   const isUrl = /[-_]/.test(text)
   const compact = /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, '') : text
@@ -159,7 +159,7 @@ export function bytesFromBase64(text: string): Uint8Array | undefined {
   return Buffer.from(contents, 'base64')
 }
 
-/** Writes backwards, as the writer demands. */
+/** Writes the fields from last to first, because `MessageWriter` writes backwards. */
 function writeFields(to: MessageWriter, fields: readonly SetField[]): void {
   for (let i = fields.length - 1; i >= 0; i--) {
     const { field, values } = fields[i] as SetField

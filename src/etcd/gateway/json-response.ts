@@ -7,7 +7,7 @@
 import { assert } from '../../base/util/index.ts'
 import { type FieldDescriptor, type MessageDescriptor, MessageReader } from '../codec/index.ts'
 
-/** A piece ends with the first field behind this length. */
+/** A piece of JSON ends after the field that takes it beyond this length. */
 const pieceCharacters = 64 * 1024
 
 /** Returns the JSON of a message that one of the encoders wrote. `before` and `after` are added to it. */

@@ -20,7 +20,7 @@ export interface JsonValue {
   readonly items: readonly JsonValue[]
 }
 
-/** The text is no JSON, or not that of the expected message. */
+/** The text is not valid JSON, or does not fit the expected message. */
 export class JsonError extends ErrorWithoutStack {
   override readonly name = 'JsonError'
 }
@@ -28,7 +28,7 @@ export class JsonError extends ErrorWithoutStack {
 const noItems: readonly JsonValue[] = []
 const space = /[ \t\r\n]*/y
 const number = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y
-/** Anything but printable characters without the backslash needs a closer look inside a string. */
+/** Matches a backslash or a control character. Only a string with one of them needs to be checked and unescaped. */
 const unusual = /[^ -[\]-\uffff]/
 const escapeOrPlain = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})|[ -[\]-\uffff]+/y
 
@@ -171,7 +171,7 @@ class JsonReader {
   }
 }
 
-/** An odd number of backslashes precedes the character. */
+/** Whether an odd number of backslashes precedes the character. */
 function isEscaped(text: string, at: number): boolean {
   let first = at
   while (text[first - 1] === '\\') first--

@@ -25,7 +25,7 @@ service grpc.health.v1.Health
   Watch HealthCheckRequest stream HealthCheckResponse
 `
 
-/** A request has one of these fields, and the response has the field for its response. */
+/** Field numbers of ServerReflectionRequest and ServerReflectionResponse. Each message has one of its fields. */
 const questions = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
 const responseFields = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
 
@@ -92,7 +92,7 @@ class Catalog {
     }
   }
 
-  /** The file comes first, then those that it needs. So tools need not ask again. */
+  /** Responds with the file, followed by all that it imports, so that tools need not ask again. */
   #fileWithImports(file: ProtoFile | undefined, wanted: string): Part {
     if (file === undefined) return notFound(wanted)
     const files = new Set([file])
@@ -114,7 +114,7 @@ function notFound(wanted: string): Part {
   ]
 }
 
-/** The field and its text. A request for an extension is a message, whose contents do not matter. */
+/** Returns the number of the field that a request has, and its text. The message in the field `extension` is ignored. */
 function readQuestion(request: Uint8Array): { question: number; text: string } {
   let question = 0
   let text = ''

@@ -13,7 +13,7 @@ function tooLarge(bytesMax: number): GrpcError {
 /** Bytes that all calls of the gateway hold together. */
 export interface HeldBytes {
   bytes: number
-  /** Throws if the other calls hold too much. `ownBytes` are those of the caller, so one request of any valid size fits. */
+  /** Throws if the other calls hold too much. The caller's `ownBytes` do not count, so one request of any valid size fits. */
   admit(ownBytes: number): void
 }
 
@@ -57,7 +57,7 @@ function textOf(pieces: readonly Uint8Array[]): string {
   return text
 }
 
-/** A keep-alive that arrives in two parts must not end its stream because others hold too much. */
+/** Smaller objects are always admitted: a keep-alive in two parts must not end its stream because others hold too much. */
 const smallObjectBytesMax = 1_024
 const [quote, backslash] = [0x22, 0x5c]
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d]
@@ -74,7 +74,7 @@ export class JsonSplitter {
   #isEscaped = false
   #isClosed = false
 
-  /** An object counts as held until it has ended. */
+  /** `bytesMax` limits each object. Its bytes count towards `held` until it is complete. */
   constructor(bytesMax: number, held: HeldBytes) {
     this.#bytesMax = bytesMax
     this.#held = held
@@ -100,7 +100,7 @@ export class JsonSplitter {
     return objects
   }
 
-  /** The call has ended. */
+  /** Releases the held bytes, because the call has ended. */
   close(): void {
     this.#isClosed = true
     this.#release()
@@ -124,7 +124,7 @@ export class JsonSplitter {
     this.#pieces.push(bytes)
   }
 
-  /** An object or a mistake ends with this byte. The parser then finds the mistake. */
+  /** Consumes a byte, and returns true if it ends an object or is invalid between objects. The parser then reports the latter. */
   #endsWith(byte: number): boolean {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false
