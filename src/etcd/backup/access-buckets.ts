@@ -24,15 +24,15 @@ import { bucketNames, decodeNumber, encodeNumber, unreadable } from './etcd-sche
 /**
  * Users, roles and permissions. A database has them twice:
  * - in etcd's buckets, with the hashes of bcrypt. etcd cannot check a password without one;
- * - in the bucket `quorate`, as entries of the catalog. They count only while etcd's revision of them is the same. So a file
- *   that etcd has changed since is read as etcd has left it.
+ * - in the bucket `quorate`, as entries of the catalog. These are used only if their revision equals etcd's `authRevision`.
+ *   Otherwise etcd has changed users or roles since, and its buckets are read.
  *
- * The key that signs tokens is left out: who has a backup must not be able to create tokens for the running cluster.
+ * The key that signs tokens is left out: whoever has a backup must not be able to create tokens for the running cluster.
  */
 const messages = new MessageWriter()
 const keptPrefixes: readonly string[] = [userPrefix, rolePrefix, 'kafka-acl/']
 
-/** For an entry that cannot be read. */
+/** Replaces a user entry that cannot be read: it has no roles and no password. */
 const nobody: UserEntry = { roles: [], credentials: undefined }
 
 type Pair = readonly [key: Uint8Array, value: Uint8Array]
@@ -131,8 +131,8 @@ function textOf(bytes: Uint8Array): string {
 /**
  * User { name=1, password=2, roles=3, options=4 { noPassword=1 } }
  *
- * A user without a password can never get one, in etcd and here. So a user whose password cannot be taken over has one that
- * nobody knows, until root sets another.
+ * A user without a password can never get one, in etcd and here. So a user whose password has no bcrypt hash gets one that nobody
+ * knows, until root sets another.
  */
 function encodeUserMessage(name: string, { roles, credentials }: UserEntry): Uint8Array {
   messages.begin()
@@ -161,9 +161,9 @@ function decodeUserMessage(bytes: Uint8Array): UserEntry {
   return { roles: roles.sort(), credentials: hash.length > 0 ? known : undefined }
 }
 
-/** No hash of bcrypt: every password is wrong. */
+/** This is not a valid bcrypt hash, so every password is wrong. */
 const unknownHash = '*'
-/** No password has these keys. */
+/** A SCRAM verifier that matches no password. */
 const unknownVerifier = {
   salt: new Uint8Array(16),
   iterations: 4096,

@@ -17,9 +17,9 @@ export interface BackupUser {
   readonly name: string
   readonly roles: readonly string[]
   readonly hasPassword: boolean
-  /** etcd's hash of the password. Missing if the user has another one, which only a restore takes over. */
+  /** The bcrypt hash of the password. Undefined if there is none; only a restore takes over a hash of another kind. */
   readonly hash: string | undefined
-  /** The etcd API cannot set ACL rules for Redis. */
+  /** Set if the user has ACL rules for Redis, which the etcd API cannot set. */
   readonly hasRedisRules?: true
 }
 
@@ -36,7 +36,7 @@ export class BackupContent {
   readonly revision: number
   readonly users: readonly BackupUser[]
   readonly roles: readonly BackupRole[]
-  /** Granted time by id. The ids are signed, as in the API. */
+  /** The granted TTL of each lease, by id. The ids are signed, as in the API. */
   readonly leaseSeconds: ReadonlyMap<LeaseId, number>
   readonly #database: BoltReader
   /** The place of the last change of each key that exists. Keys are in Latin-1, whose order is that of the bytes. */

@@ -16,12 +16,12 @@ const normalEntry = 0
 const changingFields = new Set([
   4, 5, 6, 8, 9, 1000, 1011, 1100, 1101, 1103, 1104, 1105, 1200, 1201, 1203, 1204,
 ])
-/** Messages of another kind, from before etcd 3.5, have this field. They concern only members. */
+/** Only requests in the format of etcd before 3.5 have this tag. They concern only members. */
 const oldMethodTag = 0x12
 
 /**
- * Returns how many changes a log has after an entry. `files` are in its order. A record that cannot be read counts as one change,
- * and ends its file.
+ * Returns how many changes etcd's log has after the entry `appliedIndex`. `files` are in log order. A record that cannot be read
+ * counts as one change, and ends its file.
  */
 export function changesAfter(files: Iterable<Uint8Array>, appliedIndex: number): number {
   /** Whether each entry after `appliedIndex` is a change. A new leader can replace the last ones. */

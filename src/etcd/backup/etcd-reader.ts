@@ -22,10 +22,7 @@ export function hashOfDatabase(file: BoltReader): number {
   return hash
 }
 
-/**
- * The leases, the access entries and the changes in a database. Returns its last revision and compaction, which are known only
- * then.
- */
+/** Yields the leases, access entries and changes of a database. Then returns its last revision and its compaction revision. */
 export function* itemsOfDatabase(
   file: BoltReader,
 ): Generator<StateItem, { revision: number; compactRevision: number }, void> {
@@ -56,7 +53,7 @@ export function jobRowsOfDatabase(file: BoltReader): Iterable<JobTableRow> {
   return withoutDeleted(jobChangesIn(file.pairs(bucketNames.jobs).map(({ value }) => value)))
 }
 
-/** The entry of the log that the database has applied last. 0 if it does not say so. */
+/** Returns the index of the last log entry that the database has applied, or 0 if it does not record one. */
 export function appliedIndexOf(file: BoltReader): number {
   const value = metaOf(file).get(metaNames.appliedIndex)
   return value === undefined ? 0 : decodeNumber(value)

@@ -20,7 +20,7 @@ export const bucketNames = {
   members: 'members',
   removedMembers: 'members_removed',
   meta: 'meta',
-  /** These two are not of etcd, which leaves them as they are. */
+  /** These two buckets are Quorate's own. etcd leaves them unchanged. */
   quorate: 'quorate',
   jobs: 'quorateJobs',
 } as const

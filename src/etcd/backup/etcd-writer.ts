@@ -34,7 +34,7 @@ export interface ClusterFacts {
 type Head = Extract<StateItem, { kind: 'head' }>['head']
 type Pair = readonly [key: Uint8Array, value: Uint8Array]
 
-/** Leases between two pauses. */
+/** Number of leases that are written between two pauses. */
 const leasesPerStep = 512
 
 /**
@@ -45,7 +45,7 @@ export class EtcdWriter {
   static readonly headSize: number = BoltWriter.headSize
   readonly #cluster: ClusterFacts
   readonly #file = new BoltWriter()
-  /** Undefined until there is a row. Its keys only count, because rows that have changed meanwhile come out of order. */
+  /** The bucket of jobs, created with the first row. Its keys just number the chunks, because changed rows come out of order. */
   #jobs: BucketWriter | undefined
   #jobChunkCount = 0
 
@@ -143,7 +143,8 @@ export class EtcdWriter {
       pair(metaNames.version, utf8Encode(storageVersion)),
     ]
     if (compactRevision > 0) {
-      // Finished, although old versions may be left: etcd then serves the same revisions and removes them with the next one.
+      // The compaction is marked as finished, although old versions may be left. etcd then serves the same revisions, and removes
+      // those versions with its next compaction.
       const revision = encodeRevision(compactRevision, 0)
       pairs.push(pair(metaNames.compaction, revision), pair(metaNames.finishedCompaction, revision))
     }
@@ -162,7 +163,7 @@ function pair(key: string, value: Uint8Array): Pair {
   return [utf8Encode(key), value]
 }
 
-/** The id is a number that JSON.stringify cannot write. */
+/** Returns a member as JSON. The id is added by hand, because JSON.stringify cannot write a 64-bit number. */
 function memberText({ id, name, peerUrls, clientUrls, isLearner }: ClusterFacts['members'][number]): string {
   const rest = { peerURLs: peerUrls, ...(isLearner && { isLearner }), name, clientURLs: clientUrls }
   return `{"id":${id},${JSON.stringify(rest).slice(1)}`

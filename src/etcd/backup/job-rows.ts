@@ -19,14 +19,14 @@ export interface JobRowChange {
 
 export interface JobCounts {
   readonly queueCount: number
-  /** In all states. */
+  /** Number of jobs, in all states. */
   readonly jobCount: number
 }
 
 const chunkBytes = 64 * 1024
-/** The old cluster may have given out this many locks after the backup, and their runs must match none of the new one. */
+/** A restore advances the counter by this much, so that no lock that the old cluster gave out after the backup is used again. */
 const skippedNumbers = 2 ** 32
-/** As long as that of a worker of the SDK. */
+/** TTL of a lease that replaces a worker's missing one. Workers of the SDK use the same. */
 const standInLeaseSeconds = 30
 
 /** Joins rows to chunks, each of `(sized key | u8 hasValue | [sized value])*`. */
@@ -71,7 +71,7 @@ export function* withoutDeleted(changes: Iterable<JobRowChange>): Generator<JobT
   for (const { key, value } of changes) if (value !== undefined) yield { key, value }
 }
 
-/** Undefined if there is no queue. */
+/** Counts the queues and jobs in the rows. Returns undefined if there is no queue. */
 export function countJobs(rows: Iterable<JobTableRow>): JobCounts | undefined {
   let [queueCount, jobCount] = [0, 0]
   for (const { key, value } of rows) {

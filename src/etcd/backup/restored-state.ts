@@ -32,15 +32,15 @@ export interface Backup {
   /** Undefined if the file has the first format of Quorate. */
   readonly database: BoltReader | undefined
   readonly sizeBytes: number
-  /** Entry of the log after which the state was saved. 0 if it is not known. */
+  /** Index of the last log entry that the saved state includes. 0 if it is not known. */
   readonly appliedIndex: number
-  /** Leases, changes and catalog entries. Returns what is known only after them. */
+  /** Yields the leases, changes and catalog entries. Then returns the last revision and the compaction revision. */
   items(): Generator<StateItem, { revision: number; compactRevision: number }, void>
   /** The rows of the job queues, in no order. They are of the same moment as the items. */
   jobRows(): Iterable<JobTableRow>
 }
 
-/** Error `data-damaged`: the file has none of the formats, or is not whole. `items` throws it too. */
+/** Opens a backup of either format. Error `data-damaged`, also from `items`: the file has neither format, or is incomplete. */
 export function openBackup(source: BoltSource): Backup {
   if (isFirstFormat(source)) {
     return {
@@ -64,7 +64,7 @@ export function openBackup(source: BoltSource): Backup {
 
 /** The fields that `etcdctl snapshot status` of etcd 3.6 prints, with the same names. */
 export interface BackupStatus {
-  /** Undefined for the first format. */
+  /** The checksum of the database. Undefined for the first format. */
   readonly hash: number | undefined
   readonly revision: number
   /** Keys that exist at this revision. */
@@ -97,9 +97,9 @@ export function backupStatus(backup: Backup): BackupStatus {
 /** The state with which a restored cluster begins. It is a snapshot after the first entry of a new log. */
 export interface RestoredState {
   readonly revision: number
-  /** Access control, with etcd's word authentication, is on. */
+  /** Whether access control is on. etcd calls it authentication. */
   readonly isAccessControlled: boolean
-  /** Undefined: there is no user root. */
+  /** Whether the user root has a password with which it can log in. Undefined: there is no such user. */
   readonly hasRootPassword: boolean | undefined
   /** The chunks of the snapshot. Reads the backup again. `added` are further entries of the catalog. */
   encode(added?: readonly AddedEntry[]): Generator<Uint8Array, void, void>
@@ -114,9 +114,9 @@ export interface RestoreChanges {
    * again.
    */
   readonly bumpRevision: number
-  /** The first command of the new cluster skips the revisions that the old one may have used. The history stays. */
+  /** If true, the new cluster's first command skips the revisions that the old one may have used. The history stays. */
   readonly skipsRevisions?: boolean
-  /** Depends on the file, so that members notice if they were restored from different ones. */
+  /** The initial digest. It depends on the file, so that members notice if they were restored from different files. */
   readonly digest: number
   /** Replaces the password of the user root. */
   readonly rootCredentials?: Credentials | undefined
@@ -128,7 +128,7 @@ export interface AddedEntry {
   readonly value: Uint8Array
 }
 
-/** Reads the whole backup, so that a damaged one is noticed before anything is written. */
+/** Returns the state that a backup restores. Reads the whole backup first, so that damage shows before anything is written. */
 export function restoredState(backup: Backup, changes: RestoreChanges): RestoredState {
   const { bumpRevision, digest } = changes
   let isAccessControlled = false
@@ -170,7 +170,10 @@ function addedItem({ name, value }: AddedEntry): StateItem {
 
 const rootName = `${userPrefix}root`
 
-/** The catalog has also entries that belong to the old cluster. They name topics, whose records are not in a backup. */
+/**
+ * Yields the items of the restored state. Of the backup's catalog, only the access entries are kept: the others belong to the old
+ * cluster, and name topics whose records the file does not have.
+ */
 function* restoredItems(
   first: readonly StateItem[],
   backup: Backup,
