@@ -45,7 +45,7 @@ export function writePageHead(to: ByteWriter, head: PageHead): void {
   to.u32(head.overflow)
 }
 
-/** Returns undefined if the number of the page is not possible. */
+/** Reads the head of a page. Returns undefined if its page number is too large for any file. */
 export function readPageHead(bytes: Uint8Array): PageHead | undefined {
   const reader = new ByteReader(bytes)
   const page = readNumber(reader)
@@ -79,7 +79,7 @@ export function readMeta(page: Uint8Array): Meta | undefined {
   reader.u32()
   const root = readNumber(reader)
   reader.u64()
-  // A file without a list has the highest number here.
+  // A file without a free list has the highest u64 here.
   const freeList = readNumber(reader) ?? 0
   const pageCount = readNumber(reader)
   const transaction = readNumber(reader)
@@ -87,7 +87,7 @@ export function readMeta(page: Uint8Array): Meta | undefined {
   return { pageSize, root, freeList, pageCount, transaction }
 }
 
-/** Returns undefined for a number that no file has. */
+/** Reads a u64. Returns undefined if it is above 2^53 - 1, which no valid file needs. */
 export function readNumber(reader: ByteReader): number | undefined {
   const number = reader.u64()
   return number > BigInt(Number.MAX_SAFE_INTEGER) ? undefined : Number(number)

@@ -4,7 +4,7 @@
  *
  * Terms, as in bbolt:
  * - *Page*: the unit of the file. An element that is larger than a page continues in the pages that follow (*overflow*).
- * - *Leaf*: a page with pairs. *Branch*: a page with the first key and the number of other pages.
+ * - *Leaf*: a page with pairs. *Branch*: a page that lists child pages, each by its first key and its number.
  * - *Meta*: the first two pages. The valid one with the later transaction counts.
  * - *Inline bucket*: a small bucket whose only leaf is in its entry and not in a page.
  *

@@ -26,10 +26,10 @@ export interface BoltPair {
 /** bbolt uses the page size of the machine that created the file. */
 const possiblePageSizes: readonly number[] = [1024, 2048, 4096, 8192, 16_384, 32_768, 65_536]
 const pageSizeMin = 1024
-/** A page of etcd is larger than usual only for a large value, and no value is nearly as large as this. */
+/** Limit for a page with its overflow. Only a large value makes a page overflow, and no value of etcd is nearly this large. */
 const pageBytesMax = 1024 * 1024 * 1024
 const recentBytesMax = 64 * 1024 * 1024
-/** Each level has at least two pages, so no file has more. */
+/** Limit for the depth of a tree. A branch has at least two children, so no valid file is deeper. */
 const depthMax = 64
 
 /** Reads the buckets of a file. All methods throw `data-damaged` if the file is not valid. */
@@ -130,7 +130,7 @@ export class BoltReader {
     }
   }
 
-  /** Returns a page with its overflow. `visited` has a bit for each page that was read, and must not be read again. */
+  /** Returns a page with its overflow. `visited` has a bit for each page that was read; reading one twice is an error. */
   #read(page: number, visited?: Uint8Array): Uint8Array {
     const { pageSize, pageCount } = this.#meta
     if (page < 2 || page >= pageCount) throw damaged(`it refers to page ${page} of ${pageCount}`)
@@ -153,10 +153,10 @@ interface LeafElement extends BoltPair {
   readonly flags: number
 }
 
-/** `where` names the page in errors. */
+/** Yields the elements of a leaf. `where` names the page in errors. */
 function* elementsOf(page: Uint8Array, where: string): Generator<LeafElement, void, void> {
   const elementsEnd = endOfElements(page, where)
-  // Contents follow each other. If they could overlap, a small page could stand for any amount of data.
+  // Keys and values must not overlap. Otherwise a small page could stand for any amount of data.
   let free = elementsEnd
   for (let at = pageHeadSize; at < elementsEnd; at += elementSize) {
     const fields = new ByteReader(page, at)
@@ -181,7 +181,7 @@ function childrenOf(bytes: Uint8Array, page: number): number[] {
   return children
 }
 
-/** The position of the last element whose key is not after `key`. Elements of a branch have their position first. */
+/** The position of the last element whose key is not after `key`. A branch's elements have no flags field. */
 function lastNotAfter(page: Uint8Array, key: Uint8Array, isBranch: boolean): number | undefined {
   let [low, high] = [0, (endOfElements(page, 'a page') - pageHeadSize) / elementSize]
   while (low < high) {
@@ -210,7 +210,7 @@ function valueAt(page: Uint8Array, at: number, key: Uint8Array): Uint8Array | un
   return page.subarray(start, end)
 }
 
-/** The keys and values of a page begin here. */
+/** Returns the position after the elements of a page, where its keys and values begin. */
 function endOfElements(page: Uint8Array, where: string): number {
   const head = page.length < pageHeadSize ? undefined : readPageHead(page)
   const end = pageHeadSize + (head?.count ?? 0) * elementSize
@@ -219,8 +219,8 @@ function endOfElements(page: Uint8Array, where: string): number {
 }
 
 /**
- * Returns the valid meta with the later transaction. The second one is at the start of the second page. Only if the first one is
- * damaged, the second one is searched: other places of the file can have values that look like one.
+ * Returns the valid meta with the later transaction. The second meta begins the second page, whose size the first meta gives.
+ * Other page sizes are tried only if the first meta is damaged, because a value in the file can look like a meta.
  */
 function findMeta(source: BoltSource): Meta {
   const metaAt = (position: number): Meta | undefined =>

@@ -10,12 +10,12 @@ import {
 } from './format.ts'
 
 export const pageSize = 4096
-/** Two metas and an empty list of free pages. They are known only at the end. */
+/** The file begins with two metas and an empty list of free pages. The metas are known only at the end. */
 const headPages = 3
 const freeListPage = 2
 /** As in bbolt: a bucket up to this size is stored in its entry. */
 const inlineSizeMax: number = pageSize / 4
-/** bbolt requires that a branch has two elements. */
+/** bbolt requires that a branch has at least two elements. */
 const branchElementsMin = 2
 
 export interface BucketWriter {
@@ -94,7 +94,7 @@ class PageOutput {
     return bytes
   }
 
-  /** Returns the number of the page. */
+  /** Writes the elements as a page, with overflow if needed, and returns its number. */
   write(elements: Elements): number {
     const page = this.next
     const pages = Math.ceil(elements.size / pageSize)
@@ -165,10 +165,10 @@ class TreeWriter {
 
 interface Element {
   readonly key: Uint8Array
-  /** In a leaf. */
+  /** `value` and `flags` are set in a leaf. */
   readonly value?: Uint8Array
   readonly flags?: number
-  /** In a branch. */
+  /** The child page, set in a branch. */
   readonly page?: number
 }
 
