@@ -9,7 +9,7 @@ export type FieldKind = 'bool' | 'bytes' | 'enum' | 'int64' | 'message' | 'strin
 
 export interface FieldDescriptor {
   readonly number: number
-  /** As in etcd's .proto files, such as `range_end`. */
+  /** The name in etcd's .proto files, such as `range_end`. */
   readonly name: string
   /** Its standard name in JSON, such as `rangeEnd`. */
   readonly jsonName: string
@@ -27,14 +27,14 @@ export interface MessageDescriptor {
 }
 
 export interface EnumerationDescriptor {
-  /** With the name of the message around it, such as `RangeRequest.SortOrder`. */
+  /** The name, qualified by the enclosing message, such as `RangeRequest.SortOrder`. */
   readonly name: string
   /** The names of the values 0, 1, 2 and so on. */
   readonly values: readonly string[]
 }
 
 export interface MethodDescriptor {
-  /** Such as `etcdserverpb.KV`. */
+  /** The full name of the service, such as `etcdserverpb.KV`. */
   readonly service: string
   readonly name: string
   /** Undefined if Quorate does not know the message. Then it does not have the method either. */

@@ -9,7 +9,7 @@ const fixedBytesMax = 6 + 5 * 10 + 3 * 5
 /** Free end of the last used page. The next response begins there. */
 let sparePage: Uint8Array = emptyBytes
 let spareStart = 0
-/** All reads between two writes have the same header. */
+/** The last header and its encoding, cached because all reads between two writes have the same header. */
 let lastHeader: { readonly header: ResponseHeader; readonly bytes: Uint8Array } | undefined
 
 /**

@@ -36,7 +36,10 @@ export class RangeStreamWriter {
     this.#endMessage()
   }
 
-  /** Yields the messages with the pairs since the last call, each in pieces. `last` has no pairs. */
+  /**
+   * Yields the messages with the pairs since the last call, each in pieces. `last` ends the stream: it has the header, `more` and
+   * `count` for the final message, and no pairs.
+   */
   *messages(last?: RangeResponse): Generator<Uint8Array[], void, void> {
     const part = this.#part
     const ends = this.#ends
@@ -57,7 +60,7 @@ export class RangeStreamWriter {
   }
 }
 
-/** `pairs` are `pairsBytes` long. */
+/** Returns the pieces of one RangeStreamResponse. `pairsBytes` is the total size of `pairs`. */
 function messageOf(pairs: readonly Uint8Array[], pairsBytes: number, last: Uint8Array): Uint8Array[] {
   const head = [rangeResponseTag]
   let rest = pairsBytes + last.length

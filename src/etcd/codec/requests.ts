@@ -3,7 +3,7 @@ import { sortOrder, sortTarget } from './enumerations.ts'
 import type { RangeRequest } from './kv.ts'
 import type { WatchCreateRequest } from './watch.ts'
 
-/** A request without any field, to be spread: the newest pair with the key "", which no key has. */
+/** A request whose fields all have their default value. Callers spread it and set at least `key`. */
 export const plainRangeRequest: RangeRequest = {
   key: emptyBytes,
   rangeEnd: emptyBytes,
@@ -20,7 +20,7 @@ export const plainRangeRequest: RangeRequest = {
   maxCreateRevision: 0,
 }
 
-/** As `plainRangeRequest`. */
+/** A watch request whose fields all have their default value. */
 export const plainWatchRequest: WatchCreateRequest = {
   key: emptyBytes,
   rangeEnd: emptyBytes,

@@ -42,7 +42,7 @@ export class TxnResponseWriter {
     this.#current().addBytes(bytes)
   }
 
-  /** Later pairs belong to the next range. */
+  /** Ends the current range. Later pairs belong to the next one. */
   endRange({ more, count }: { readonly more: boolean; readonly count: number }): void {
     const pieces = [this.#current().finish(more, count)].flat()
     this.#range = undefined

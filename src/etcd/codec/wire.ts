@@ -158,7 +158,7 @@ export class MessageReader {
     this.close(outer)
   }
 
-  /** Skips an unknown field. `known` has the fields of the message: they get here only with a wrong wire type. */
+  /** Skips an unknown field. Throws for a field number in `known`, because such a field gets here only with a wrong wire type. */
   skip(tag: number, known: readonly number[]): void {
     const field = tag >>> 3
     const wireType = tag & 7
