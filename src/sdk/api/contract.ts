@@ -172,7 +172,7 @@ export interface RecordTransactionResult extends TransactionResult {
 export interface StoredRecord {
   readonly topic: string
   readonly partition: number
-  /** Undefined if the member that was asked does not know it: the topic was deleted meanwhile, or the member was far behind. */
+  /** Undefined if the member that was asked lacks the offset: the topic was deleted meanwhile, or the member was far behind. */
   readonly offset: number | undefined
 }
 

@@ -59,7 +59,7 @@ export async function lendKeys<Keys extends object, Result>(
   }
   if (underWay.size > 0) {
     await Promise.allSettled(underWay)
-    // Whatever has waited for them runs before the next turn.
+    // Code that awaits those calls continues before the next turn of the event loop, so its late call sets `mistake`.
     await time.yieldTurn()
   }
   if (mistake !== undefined) throw mistake

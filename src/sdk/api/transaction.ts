@@ -3,7 +3,7 @@ import type { Key, PutOptions, RecordInput, TransactionInput } from './contract.
 
 /** The keys as a transaction sees them: as they were at its first read, with its own changes. */
 export interface KeyTransaction {
-  /** A pair that this transaction has put has version and revisions 0. */
+  /** Returns the pair of a key. If this transaction has put the key, its version and revisions are 0. */
   get(key: Key): Promise<KeyValue | undefined>
   getText(key: Key): Promise<string | undefined>
   getJson<T>(key: Key): Promise<T | undefined>
@@ -12,19 +12,19 @@ export interface KeyTransaction {
   put(key: Key, value: Key, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
   putJson(key: Key, value: unknown, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
   delete(key: Key): void
-  /** Appends a record to a topic if the transaction commits, atomically with its keys. Not with etcd. */
+  /** Appends a record to a topic if the transaction commits, atomically with its keys. etcd lacks this call. */
   append(record: RecordInput): void
 }
 
 /** One run of the function of a transaction, as topics and job queues see it. */
 export interface OpenTransaction extends KeyTransaction {
-  /** The record keeps its place among the others. If the promise rejects, so does the transaction. */
+  /** Appends a record that is not ready yet, in the order of the calls. If the promise rejects, so does the transaction. */
   appendLater(record: Promise<RecordInput>): void
   /** Runs `work` after the earlier work for this key. The commit waits for it, and fails if it does. */
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result>
-  /** Returns who commits this run, and creates it at the first call. Without one, the store does. */
+  /** Returns the committer of this run, which the first call creates. A run without a committer commits through the store. */
   committer<Own extends Committer>(create: () => Own): Own
-  /** Calls `listener` when this run has committed, with undefined, or else with the reason. */
+  /** Calls `listener` when this run ends: with undefined if it has committed, and otherwise with the error. */
   onEnd(listener: (error: unknown) => void): void
 }
 
@@ -34,8 +34,8 @@ export interface Committer {
   commit(input: TransactionInput, signal: AbortSignal): Promise<boolean>
 }
 
-/** A topic or a queue. It brings its own calls, because its code is loaded only with its first use. */
+/** A topic or a job queue in a transaction. It supplies the calls for itself, because its code is loaded lazily. */
 export interface Participant<Calls> {
-  /** Undefined unless it belongs to `owner`, a node or client. */
+  /** Returns the calls for this transaction, or undefined if the participant does not belong to `owner`, a node or client. */
   joinTransaction(transaction: OpenTransaction, owner: object): Partial<Calls> | undefined
 }

@@ -21,7 +21,7 @@ export function checkOptions(call: string, given: object | undefined, known: rea
  */
 export function refuseOptions(call: string, given: unknown, advice: string = 'it takes no options'): void {
   if (typeof given !== 'object' || given === null) return
-  // Not by identity: test runners give a program its own `Object`.
+  // The prototype is not compared with `Object.prototype`, because test runners give a program its own `Object`.
   const prototype: unknown = Object.getPrototypeOf(given)
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return
   const [name] = Object.keys(given)

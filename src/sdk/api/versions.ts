@@ -16,9 +16,9 @@ export interface Versions {
 }
 
 export interface KeyVersions {
-  /** From the earliest to the latest, which Redis clients get with GET. Empty if there is no such key. */
+  /** The values from the earliest to the latest. A Redis GET returns the latest. Empty if there is no such key. */
   readonly versions: readonly Version[]
-  /** Stands for these versions in a later write of this key. */
+  /** An opaque token for these versions. A later write of this key passes it to replace them. */
   readonly context: string
 }
 
@@ -29,11 +29,11 @@ export interface Version {
 }
 
 export interface VersionOptions extends CallOptions {
-  /** From `get`, or '' for a write that has seen nothing. */
+  /** The context that `get` has returned, or '' for a write that replaces no version. */
   readonly context: string
 }
 
 export interface PutVersionOptions extends VersionOptions {
-  /** The key ends after this time, with all its versions. Default: its end stays as it is. */
+  /** The key expires after this time, with all its versions. Default: its expiry stays as it is. */
   readonly ttlMs?: number | undefined
 }

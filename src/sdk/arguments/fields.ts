@@ -37,7 +37,7 @@ function asObject(what: string, given: unknown): Record<string, unknown> {
   throw invalid(`${what} needs an object with named fields, not ${describe(given)}`)
 }
 
-/** Not by `instanceof`: test runners give a program its own `Uint8Array`. */
+/** Avoids `instanceof`, because test runners give a program its own `Uint8Array`. */
 function isUint8Array(given: unknown): given is Uint8Array {
   return ArrayBuffer.isView(given) && (given as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 }
@@ -87,7 +87,7 @@ export function booleanValue(given: unknown, name: string): boolean {
   throw invalid(`${name} must be true or false, not ${describe(given)}`)
 }
 
-/** 0n means no lease. */
+/** Reads a lease id. The default is 0n, which means no lease. */
 export function optionalLease(given: unknown, name: string): LeaseId {
   return given === undefined ? 0n : leaseId(given, name)
 }
@@ -104,7 +104,7 @@ export function leaseId(given: unknown, name: string): LeaseId {
   throw invalid(`${name} must be a lease or the id of one, not ${describe(given)}`)
 }
 
-/** The first choice is the default. */
+/** Returns a reader that accepts one of the choices. The first choice is the default. */
 export function oneOf<const Choice extends string>(choices: readonly [Choice, ...Choice[]]): Reader<Choice> {
   return (given, name) => {
     const found = given === undefined ? choices[0] : choices.find((choice) => choice === given)

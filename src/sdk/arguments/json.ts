@@ -7,9 +7,9 @@ import {
 } from '../../base/util/index.ts'
 import { describe, invalid } from './fields.ts'
 
-/** A value that contains itself ends the quick check here. */
+/** `isPlain` gives up at this depth, so that it also ends for a value that contains itself. */
 const plainDepthMax = 32
-/** JSON writes only the own fields of these, if a program has added any. */
+/** Types whose content JSON loses. They are refused even if a program has added fields, which JSON would write. */
 const containers: ReadonlySet<string> = new Set([
   'Map',
   'Set',
@@ -27,7 +27,7 @@ const containers: ReadonlySet<string> = new Set([
 export function jsonText(given: unknown, name: string): string {
   let text: string | undefined
   try {
-    // The check takes several times as long, and plain data needs none.
+    // `checkedText` takes several times as long as `JSON.stringify`, and plain data needs no check.
     text = isPlain(given, 0) ? JSON.stringify(given) : checkedText(given)
   } catch (cause) {
     throw new QuorateError('invalid-argument', `${name} has no form in JSON: ${messageOf(cause)}`, { cause })

@@ -6,7 +6,7 @@ import type { ChannelOwner } from './endpoint.ts'
 import { openPublisher } from './publisher.ts'
 import { subscribe } from './subscription.ts'
 
-/** It does no I/O. Error `invalid-argument`. */
+/** Returns the channel without any I/O. Error `invalid-argument`. */
 export function openChannel<Value>(
   given: ChannelOwner,
   name: string,

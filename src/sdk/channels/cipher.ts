@@ -39,7 +39,7 @@ export function decrypt(key: Uint8Array, bytes: Uint8Array): Uint8Array | undefi
   }
 }
 
-/** The header ends with the counter, which a sender never repeats. */
+/** Returns the end of the header as the nonce. It contains the counter, which a sender never repeats. */
 function nonceOf(header: Uint8Array): Uint8Array {
   return header.subarray(-nonceBytes)
 }

@@ -12,7 +12,10 @@ export interface ChannelOptions<Value> extends Pick<TopicOptions<Value>, 'format
   readonly host?: string | undefined
 }
 
-/** Opening needs the cluster. What is open works without it, and keeps the program alive until it or its client is closed. */
+/**
+ * A direct channel. Only opening a publisher or subscription needs the cluster. An open one works without it, and keeps the
+ * program alive until it or its client is closed.
+ */
 export interface Channel<Value> {
   readonly name: string
   publisher(): Promise<ChannelPublisher<Value>>
@@ -21,7 +24,7 @@ export interface Channel<Value> {
 }
 
 export interface ChannelPublisher<Value> extends AsyncDisposable {
-  /** Random. Subscribers see it as `publisher`. */
+  /** A random id, which subscribers see as the `publisher` of an event. */
   readonly id: string
   /** Sends at once, and returns the sequence number, from 0 on. Errors: `request-too-large`, `stopped`. */
   publish(value: Value): number
@@ -29,7 +32,7 @@ export interface ChannelPublisher<Value> extends AsyncDisposable {
   close(): Promise<void>
 }
 
-/** Leaving the loop closes it. */
+/** The events of a channel for a `for await` loop. Leaving the loop closes the subscription. */
 export interface ChannelSubscription<Value> extends AsyncIterable<ChannelEvent<Value>>, AsyncDisposable {
   close(): Promise<void>
 }
@@ -43,6 +46,6 @@ export type ChannelEvent<Value> =
       readonly publisher: string
       readonly from: number
       readonly to: number
-      /** Only for a message that has arrived and cannot be decoded. */
+      /** The error of the decoder, if the gap is a message that has arrived but cannot be decoded. */
       readonly error?: unknown
     }

@@ -8,11 +8,11 @@ const idBytes = 8
 const secretBytes = 32
 const sweepMs = 1_000
 const silentMs = 10_000
-/** By then, the lease of a program that has died is over. */
+/** A registered peer that was never heard is reported after this time. The lease of a dead program has expired by then. */
 const unreachableMs = 15_000
-/** One that returns continues where it was, and its old datagrams stay replays. */
+/** Departed peers to remember. A peer that returns continues where it was, and replays of its old datagrams are detected. */
 const departedMax = 10_000
-/** A message costs a datagram for each subscriber. Further peers wait for a place. */
+/** The limit of peers, because a message costs a datagram for each subscriber. Further peers wait for a free slot. */
 const peersMax = 256
 
 /** The node or client whose channels these are. */
@@ -21,18 +21,18 @@ export interface ChannelOwner {
     register(name: string, description: unknown, options: { readonly id: string }): Promise<Registration>
     follow(prefix: string): Promise<Listing>
   }
-  /** Aborted when it is about to close. */
+  /** Aborted when the owner is about to close. */
   readonly closing: AbortSignal
-  /** Hosts of the cluster. The first one that has a route selects the address. */
+  /** Hosts of the cluster. The default local address is the source address of the route to the first routable host. */
   readonly hosts: readonly string[]
-  /** These default to those of the real machine. */
+  /** This field and the following ones default to those of the real machine. */
   readonly time?: Time
   readonly entropy?: Entropy
   readonly datagrams?: Datagrams
   warn?(text: string): void
 }
 
-/** What is used of the recipes, which import this module for the type of a client. */
+/** `Registration` and `Listing` repeat parts of sdk/recipes. An import would be a cycle: the recipes import this module. */
 interface Registration {
   readonly signal: AbortSignal
   release(): Promise<void>
@@ -63,11 +63,11 @@ export interface Peer<State> {
   readonly address: Address
   readonly sendKey: Uint8Array
   readonly receiveKey: Uint8Array
-  /** Of its newest datagram. 0: none has arrived. */
+  /** The counter of the newest datagram from this peer, or 0 if none has arrived. */
   counter: number
   heardMs: number
   isListed: boolean
-  /** Its entry is gone, and it has not been heard since. One that is still heard has only lost its lease. */
+  /** True if its registration is gone and it has been silent since. A peer that is still heard has only lost its lease. */
   seemsGone: boolean
   isReported: boolean
 }
@@ -87,13 +87,13 @@ export interface Side<State> {
 /** The socket and the registration of a publisher or subscriber, and its peers. */
 export class Endpoint<State> {
   readonly id: string
-  /** Those that are listed, or were heard lately. */
+  /** The peers that are registered or were heard lately, by id. */
   readonly peers: Map<string, Peer<State>> = new Map()
   readonly #place: Place
   readonly #side: Side<State>
   readonly #secret: Uint8Array
   readonly #departed = new Map<string, Peer<State>>()
-  /** Listed peers for which there is no place, with their entries. */
+  /** Registered peers beyond `peersMax`, which wait for a slot: the text of each registration, by id. */
   readonly #queued = new Map<string, string>()
   readonly #over = new AbortController()
   readonly #waiting = new Set<() => void>()
@@ -118,7 +118,10 @@ export class Endpoint<State> {
     return this.#over.signal
   }
 
-  /** Errors: `address-invalid`, `overloaded` if the other side has too many programs, and those of keys. */
+  /**
+   * Binds the socket, registers, and follows the other side. Errors: `address-invalid`, `overloaded` if the other side has too
+   * many programs, and those of the key store.
+   */
   async open(): Promise<void> {
     const { owner, name, host } = this.#place
     const { role } = this.#side
@@ -154,7 +157,7 @@ export class Endpoint<State> {
     this.#socket?.send(encrypt(sendKey, bytes), address)
   }
 
-  /** Resolves when `holds` is true for each peer that is there, and after `limitMs` or the end at the latest. */
+  /** Resolves when `holds` is true for each peer that does not seem gone, or after `limitMs`, or when the endpoint closes. */
   async until(holds: (peer: Peer<State>) => boolean, limitMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const check = (): void => {
@@ -203,10 +206,10 @@ export class Endpoint<State> {
     this.peers.set(id, peer)
   }
 
-  /** False: all places are taken by peers that are there. */
+  /** Frees a slot for a new peer if necessary, by removing a peer that seems gone. Returns false if there is none. */
   #makePlace(): boolean {
     if (this.peers.size < peersMax) return true
-    // The oldest comes first, so late datagrams of the others still arrive.
+    // The oldest such peer is removed, so that late datagrams of newer ones are still accepted.
     for (const [id, peer] of this.peers) {
       if (!peer.seemsGone) continue
       this.#side.silent?.(peer)
@@ -223,7 +226,7 @@ export class Endpoint<State> {
     if (this.#departed.size > departedMax) this.#departed.delete(oldest)
   }
 
-  /** Undefined for a key that no channel of this version has written. */
+  /** Creates a peer from its registration. Returns undefined if that is malformed or has another datagram version. */
   #meet(id: string, text: string | undefined): Peer<State> | undefined {
     const entry = /^[\da-f]{16}$/.test(id) ? readEntry(text ?? '') : undefined
     if (entry === undefined) return undefined

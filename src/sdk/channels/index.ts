@@ -6,7 +6,8 @@
  * Invariants
  * 1. Each datagram is encrypted with a key from both secrets. So the permissions of the two prefixes decide who publishes and who
  *    subscribes, and no secret outlives its program.
- * 2. Datagrams go only to registered addresses. Nothing answers one that is foreign, or not newer than all of its sender before.
+ * 2. Datagrams go only to registered addresses. A datagram gets no answer if its sender is unknown, or has sent a newer one or
+ * the same.
  * 3. Each side registers before it lists the other, so at least one finds the other at once. A subscriber waits for the
  *    publishers that it finds, and so gets what is published from then on.
  * 4. Two programs that hear each other stay connected while the cluster is away or their leases end. Only if the cluster

@@ -4,7 +4,7 @@ import type { Codec } from '../topics/index.ts'
 import type { ChannelEvent, ChannelSubscription } from './contract.ts'
 import { Endpoint, type Place } from './endpoint.ts'
 
-/** A publisher that has died stays listed until its lease ends. */
+/** The longest wait of `subscribe` for the publishers. A dead publisher stays registered until its lease expires. */
 const greetingMsMax = 1_000
 
 export async function subscribe<Value>(

@@ -1,14 +1,14 @@
 import { decodeGrpcMessage } from '../../net/grpc/index.ts'
 import { fieldOf, type HeaderList } from '../../net/http2/index.ts'
 
-/** The end of a call: the status that the server sent, or a loss without one. */
+/** How a call has ended: with a status from the server, or lost without one. */
 export type CallEnd =
   | {
       readonly kind: 'status'
       /** The status of gRPC. 0 is success. */
       readonly status: number
       readonly text: string
-      /** Quorate's trailers. Undefined from etcd. */
+      /** `detail`, `outcome` and `warning` are Quorate's own trailers, which etcd does not send. */
       readonly detail: string | undefined
       readonly outcome: string | undefined
       readonly warning?: string

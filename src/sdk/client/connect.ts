@@ -25,15 +25,15 @@ export interface ClientOptions {
   /** The user and the password, if the cluster has users. */
   readonly user?: string | undefined
   readonly password?: string | undefined
-  /** In their place, a token of the cluster's OpenID Connect provider, or a function that gets a new one. */
+  /** In place of user and password: a token of the cluster's OpenID Connect provider, or a function that gets a new one. */
   readonly token?: string | (() => string | Promise<string>) | undefined
   /** Turns TLS on, as an address with `https:` does. `true`: with the CAs that Node trusts. */
   readonly tls?: boolean | ClientTlsOptions | undefined
-  /** "host:port" of Kafka brokers, for topics. Default: those that the cluster tells. */
+  /** "host:port" of Kafka brokers, for topics. Default: those that the cluster advertises. */
   readonly brokers?: string | readonly string[] | undefined
   /** How brokers get the password. Default: SCRAM-SHA-256, which does not send it. */
   readonly sasl?: SaslMechanism | undefined
-  /** URLs of a schema registry, which gets only the user and password in them. Default: that of the members. */
+  /** URLs of a schema registry. It gets only the credentials in these URLs. Default: the registry of the members. */
   readonly schemaRegistry?:
     | string
     | readonly string[]
@@ -123,7 +123,7 @@ function connectToBrokers(settings: Settings): BrokerClient {
   }
 }
 
-/** A program that asks for TLS must not send its records and its password without it, unless it says so. */
+/** Returns the brokers that the cluster advertises. A client with TLS refuses plaintext brokers unless it names them. */
 async function toldBrokers(discovery: Discovery): Promise<readonly Address[]> {
   const brokers = await findAddresses('kafka', discovery)
   if (brokers.some(({ isSecure }) => isSecure) || !discovery.endpoints.some(({ isSecure }) => isSecure))

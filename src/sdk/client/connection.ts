@@ -29,7 +29,7 @@ const streamWindowBytes = 1024 * 1024
 /** The largest message that the client accepts. A list of all keys of a large store is one message. */
 const messageBytesMax = 1024 * 1024 * 1024
 const headerListBytesMax = 64 * 1024
-/** Calls that wait for a free stream or have one. */
+/** The limit of calls per connection, including those that wait for a stream. */
 const callCountMax = 100_000
 const tooManyCalls: CallEnd = {
   kind: 'status',
@@ -38,22 +38,22 @@ const tooManyCalls: CallEnd = {
   detail: `${callCountMax} calls of this client are pending`,
   outcome: 'none',
 }
-/** Waiting calls also need ids after this one. */
+/** The connection takes no more calls after this stream id. The rest of the 31-bit ids is for calls that already wait. */
 const streamIdMax = windowBytesMax - 2 * callCountMax
 const messagePrefixBytes = 5
 
 export interface CallHandlers {
-  /** The call may keep a view of these bytes, but a small one keeps a whole read in memory. */
+  /** Gets each response. The bytes may be kept, but they are a view that keeps the whole socket chunk in memory. */
   onMessage(message: Uint8Array): void
   /** Called exactly once, as the last event, and never within `open`. */
   onEnd(end: CallEnd): void
 }
 
 export interface CallRequest {
-  /** The same object for each equal call: its encoded form is cached. */
+  /** Equal calls should pass the same object, because the encoder caches its encoded form. */
   readonly headers: HeaderList
   readonly message: Uint8Array
-  /** The call goes on until the client cancels it, and ends with `lost` when the server wants to close the connection. */
+  /** True for a streaming call that runs until the client cancels it. It ends as `lost` when the connection starts to close. */
   readonly isEndless: boolean
 }
 
@@ -87,7 +87,7 @@ export class Connection {
   #nextStreamId = 1
   #sendWindow = initialWindowBytes
   #streamSendWindow = initialWindowBytes
-  /** Received since the last WINDOW_UPDATE of the connection. */
+  /** Bytes received since the last WINDOW_UPDATE of the connection. */
   #consumedBytes = 0
   /** The stream and flags of a header block that continues in the next frame. */
   #openBlock: { readonly streamId: number; readonly flags: number } | undefined
@@ -217,7 +217,7 @@ export class Connection {
     this.#flushLater()
   }
 
-  /** All frames of one turn leave with one write: ticks run after the promises that the turn has settled. */
+  /** Sends all frames of this turn with one write. The tick runs after the promises that the turn has settled. */
   #flushLater(): void {
     if (this.#isFlushing) return
     this.#isFlushing = true
@@ -393,7 +393,7 @@ export class Connection {
     if (stream === undefined) return
     const isLast = (flags & frameFlag.endStream) !== 0
     if (isLast) {
-      // The server has ended the call, but its other half is open.
+      // The server has ended the call while the client's half of the stream is open, so the client resets the stream.
       if (stream.request.isEndless || stream.unsent !== undefined) {
         this.#output.rstStream(streamId, http2Error.cancel)
         this.#flushLater()
@@ -427,7 +427,7 @@ export class Connection {
     const lastStreamId = readU31(payload, 0)
     const reason = utf8Decode(payload.subarray(8)) || `code ${readU32(payload, 4)}`
     const text = `the server closes the connection: ${reason}`
-    // First, so that the end of a call starts none that waits.
+    // `leave` comes first, so that ending a call below does not start a waiting call.
     this.leave(text)
     for (const stream of [...this.#streams.values()]) {
       if (stream.id > lastStreamId) this.#end(stream, lost(text, false))
@@ -449,7 +449,7 @@ class Stream implements Call {
   unsent: Uint8Array | undefined
   /** Further requests, which wait behind `unsent`. */
   later: Uint8Array[] | undefined
-  /** Received since the last WINDOW_UPDATE of this stream. */
+  /** Bytes received since the last WINDOW_UPDATE of this stream. */
   consumedBytes = 0
   isPaused = false
   responseHeaders: HeaderList | undefined

@@ -5,7 +5,7 @@ import type { Endpoint } from './endpoints.ts'
 
 export interface Login {
   readonly name: string
-  /** A function gives the tokens of an OpenID Connect provider. */
+  /** A password, or a function that returns a token of an OpenID Connect provider. */
   readonly password: string | (() => Promise<string>)
 }
 
@@ -18,7 +18,7 @@ export async function passwordOf({ password }: Login): Promise<string> {
   return typeof password === 'string' ? password : await password()
 }
 
-/** Header lists that are kept, so that a connection can send them in a few bytes. */
+/** The limit of cached header lists. A connection sends a list that it has seen before in a few bytes. */
 const headerListCountMax = 64
 /** The largest number in a `grpc-timeout` header. */
 const timeoutMsMax = 99_999_999
@@ -27,7 +27,7 @@ const timeoutMsMax = 99_999_999
 export class Credentials {
   readonly #login: Login | undefined
   readonly #authenticate: Authenticate
-  /** Empty if the cluster needs none. */
+  /** The token is empty if the cluster needs none, and undefined until the next login. */
   #token: string | undefined
   #renewing: Promise<void> | undefined
   readonly #lists = new Map<string, HeaderList>()
@@ -43,7 +43,7 @@ export class Credentials {
     return this.#token
   }
 
-  /** The server has refused this token. Returns false if there is no way to get another one. */
+  /** Forgets a token that the server has refused. Returns false if there is no login to get another one. */
   drop(refused: string | undefined): boolean {
     if (this.#login === undefined) return false
     if (this.#token === refused) this.#token = undefined
@@ -70,7 +70,7 @@ export class Credentials {
     }
   }
 
-  /** Equal calls get the same object. `timeoutMs` is 0 for an endless call. */
+  /** Returns the headers of a call, as the same object for equal calls. `timeoutMs` is 0 for an endless call. */
   headers(
     path: string,
     endpoint: Endpoint,

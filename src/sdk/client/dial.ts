@@ -4,8 +4,8 @@ import type { ConnectionOptions } from 'node:tls'
 import type { Endpoint } from './endpoints.ts'
 
 /**
- * Each is a PEM string, or the path of a file. Files are read again for each connection, so that a new certificate needs no
- * restart.
+ * Each certificate and key is a PEM string, or the path of a file. Files are read again for each connection, so that a new
+ * certificate needs no restart.
  */
 export interface ClientTlsOptions {
   /** The CAs for the certificates of the servers. Default: those that Node trusts. */
@@ -19,7 +19,7 @@ export interface ClientTlsOptions {
 
 const keepAliveMs = 15_000
 
-/** Resolves with a connected socket. `opened` gets it before, so that the caller can end the attempt. */
+/** Resolves with a connected socket. `opened` gets the socket at once, so that the caller can abort the attempt. */
 export function dial(
   { at, isSecure }: Endpoint,
   tls: ClientTlsOptions,
@@ -29,7 +29,7 @@ export function dial(
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const common = { ...at, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
-    // Loading TLS takes as long as everything else here, and many programs need none.
+    // node:tls is loaded lazily: it takes as long to load as the rest of the client, and many programs need no TLS.
     const socket = isSecure
       ? process.getBuiltinModule('node:tls').connect({
           ...common,
@@ -48,14 +48,14 @@ export function dial(
     socket.once('close', () => fail(new Error('closed')))
     socket.once(isSecure ? 'secureConnect' : 'connect', () => {
       clearTimeout(timer)
-      // Node passes this option on only without TLS.
+      // Node ignores the option `noDelay` for TLS sockets.
       if (isSecure) socket.setNoDelay(true)
       resolve(socket)
     })
   })
 }
 
-/** Reads the files. */
+/** Returns the options for `tls.connect`. It reads the files at each call. */
 export function tlsOptionsOf({ ca, cert, key, serverName }: ClientTlsOptions): ConnectionOptions {
   return {
     ...(ca !== undefined && { ca: pem(ca), allowPartialTrustChain: true }),
@@ -65,7 +65,7 @@ export function tlsOptionsOf({ ca, cert, key, serverName }: ClientTlsOptions): C
   }
 }
 
-/** TLS sends only a name to the server, and Node throws for an address in its place. The certificate must have either. */
+/** Returns the options that check the certificate against `serverName`. Node throws if SNI gets an IP address. */
 function identityOptionsOf(serverName: string): ConnectionOptions {
   if (isIP(serverName) === 0) return { servername: serverName }
   const { checkServerIdentity } = process.getBuiltinModule('node:tls')

@@ -11,7 +11,7 @@ export interface ServedAddress extends Address {
   readonly url: string
 }
 
-/** What a node has last told the others. An address is undefined if the node has none, or has not told it. */
+/** What a node has last advertised by gossip. An address is undefined if the node has none, or has not advertised it yet. */
 export interface NodeAddresses {
   readonly id: NodeId
   readonly isUp: boolean
@@ -20,9 +20,9 @@ export interface NodeAddresses {
   readonly commit: string | undefined
   readonly kafka: ServedAddress | undefined
   readonly redis: ServedAddress | undefined
-  /** The names of its role processes that gossip does not call alive. */
+  /** The names of its role processes that are not alive according to gossip. */
   readonly processesDown: readonly string[]
-  /** Only for a node that has joined. MemberList has these of the others. */
+  /** Set only for a node that has joined. For the other nodes, MemberList has the name and the client URLs. */
   readonly joined: { readonly name: string; readonly clientUrls: readonly string[] } | undefined
 }
 
@@ -34,7 +34,7 @@ export interface Discovery {
 }
 
 const titles = { kafka: 'Kafka', redis: 'Redis' } as const
-/** A node that has run for so long has heard of all others. */
+/** A node that has run for this long has heard of all other nodes by gossip. */
 const gossipSeconds = 3
 const retryMs = 200
 const retriesMax = 50
@@ -95,7 +95,10 @@ function addressOf(url = ''): ServedAddress | undefined {
   return { url, host, port: Number(port), ...(/ssl$|^rediss$/.test(scheme) && { isSecure: true }) }
 }
 
-/** The loopback address of another machine would lead to whatever listens on this one, with the user's password and data. */
+/**
+ * Drops loopback addresses unless the cluster runs on this machine. They would lead to whatever listens here, which would get the
+ * user's password and data.
+ */
 async function reachable(
   protocol: Protocol,
   addresses: ServedAddress[],
@@ -122,7 +125,7 @@ export async function isOnThisMachine({ at }: Endpoint): Promise<boolean> {
   return found.some(({ address }) => isLoopback(address) || own.some((each) => each?.address === address))
 }
 
-/** A connection to a wildcard address also stays on the machine. */
+/** Wildcard addresses count as loopback, because a connection to one also stays on the machine. */
 export function isLoopback(host: string): boolean {
   return /^(?:localhost|::1?|0\.0\.0\.0|127(?:\.\d+){3})$/i.test(host)
 }

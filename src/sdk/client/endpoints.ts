@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/util/index.ts'
 
 /** The client address of a member. */
 export interface Endpoint {
-  /** As in errors: "host:port", or the path of a Unix socket. */
+  /** The address as errors show it: "host:port", or the path of a Unix socket. */
   readonly text: string
   readonly isSecure: boolean
   readonly at: { readonly host: string; readonly port: number } | { readonly path: string }
@@ -38,7 +38,7 @@ function readEndpoint(text: string, isSecure: boolean): Endpoint {
     url.pathname === '/' &&
     `${url.username}${url.password}${url.search}${url.hash}` === ''
   if (!isAddress) throw invalid(`"${text}" is no address of the form ${forms}`)
-  // A URL omits the port 80 of http, and 443 of https.
+  // The port is read from the text, because `URL` omits port 80 of http and port 443 of https.
   const named = /:(\d+)\/?$/.exec(text)?.[1]
   const port = named === undefined ? defaultPort : Number(named)
   return {

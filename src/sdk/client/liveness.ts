@@ -2,7 +2,7 @@ export interface PingPace {
   readonly tickMs: number
   /** Ticks of silence before a PING, while a call awaits its response. */
   readonly callTicks: number
-  /** The same while only endless calls are open. */
+  /** Ticks of silence before a PING, while only endless calls are open. */
   readonly idleTicks: number
   /** A PING that follows another within this many ticks is early. */
   readonly pingDistanceTicks: number
@@ -10,7 +10,7 @@ export interface PingPace {
   readonly timeoutText: string
 }
 
-/** etcd closes a connection after the third PING within five seconds of its predecessor. Every response resets the count. */
+/** etcd closes a connection after the third PING within five seconds of its predecessor. Each response resets that count. */
 const defaultPace: PingPace = {
   tickMs: 1_000,
   callTicks: 2,
@@ -52,7 +52,7 @@ export class Liveness {
 
   started(isEndless: boolean): void {
     if (isEndless) this.#endlessCount++
-    // The silence before a call says nothing.
+    // Silence counts only from the start of a call: an idle server has nothing to send.
     else if (this.#callCount++ === 0 && !this.#isPinging) this.#silentTicks = 0
   }
 

@@ -10,7 +10,7 @@ import { methods } from './methods.ts'
 
 /** Above this many unread bytes, a call stops extending the server's flow-control window. */
 const unreadBytesMax = 4 * 1024 * 1024
-/** The login goes on without a token then. */
+/** etcd's error for a login without access control. Calls then go on without a token. */
 const authOffText = 'etcdserver: authentication is not enabled'
 
 export interface MemberClientOptions {

@@ -7,7 +7,7 @@ import type { Endpoint } from './endpoints.ts'
 
 /** Time for one member to accept a connection. */
 const dialTimeoutMs = 1_500
-/** For each round in which no member was reachable. */
+/** The backoff after each round in which no member was reachable. */
 const redials: BackoffPolicy = { firstMs: 50, maxMs: 1_000, jitter: { min: 0.5, max: 1.5 } }
 /** Watches per connection. A server allows a few thousand calls on each, and other calls need some of them. */
 const watchesPerLane = 1_000
@@ -47,7 +47,7 @@ export class Members {
     return this.#hasConnected
   }
 
-  /** The lane for a new watch, which counts itself in `watchCount`. */
+  /** Returns a lane with room for a new watch. The watch has to add itself to the lane's `watchCount`. */
   laneForWatch(): Lane {
     let lane = this.#lanes.find(({ watchCount }) => watchCount < watchesPerLane)
     if (lane === undefined) {
@@ -127,12 +127,12 @@ export class Lane {
     this.#open = open
   }
 
-  /** Undefined when `connect` must be called first. */
+  /** The usable link, or undefined if `connect` must be called first. */
   get link(): Link | undefined {
     return this.#link?.connection.isUsable === true ? this.#link : undefined
   }
 
-  /** Error `connect-failed` after one attempt with each member; `stopped` after the end of the client. */
+  /** Opens a new link. Errors: `connect-failed` after one attempt with each member; `stopped` if the client is closed. */
   connect(): Promise<Link> {
     this.#opening ??= this.#reopen()
     return this.#opening
@@ -152,7 +152,7 @@ export class Lane {
   }
 }
 
-/** It does not keep the program alive. */
+/** Sleeps without keeping the program alive. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, ms).unref()

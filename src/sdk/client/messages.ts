@@ -1,6 +1,6 @@
 /**
- * Converts operations to requests of the etcd API, and its responses to results. The reverse is in etcd/server. Results own their
- * bytes: those of a message are part of a larger read.
+ * Converts operations to requests of the etcd API, and its responses to results. The reverse is in etcd/server. Results get
+ * copies of the bytes, because those of a message are a view of a whole socket chunk.
  */
 import { copyBytes, emptyBytes, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
@@ -150,7 +150,7 @@ export function transactionResult(response: TxnResponse, revision: number): Tran
   return { kind: 'transaction', succeeded: response.succeeded, results, revision }
 }
 
-/** `revision` is that of the transaction. A nested one has none in etcd's response. */
+/** `revision` is that of the outer transaction. It replaces the revisions that etcd omits in nested responses. */
 function operationResult(response: ResponseOp, revision: number): OperationResult {
   switch (response.kind) {
     case 'responseRange': {

@@ -43,7 +43,7 @@ import {
 /** A unary method. */
 export interface Method<Request, Response> {
   readonly path: string
-  /** Names and values in turn. */
+  /** Additional request headers, as a flat list of names and values. */
   readonly metadata?: readonly string[]
   readonly encode: (request: Request) => Uint8Array
   readonly decode: (bytes: Uint8Array) => Response
@@ -64,15 +64,15 @@ export const methods: {
   readonly put: Method<PutRequest, PutResponse>
   readonly deleteRange: Method<DeleteRangeRequest, DeleteRangeResponse>
   readonly transaction: Method<TxnRequest, TxnResponse>
-  /** Only Quorate has it. */
+  /** Only Quorate serves this method. */
   readonly transact: Method<TransactRequest, TransactResponse>
-  /** A member that would ignore the timestamps of the records does not have it. */
+  /** `transact` for records with timestamps. An older member refuses this method, where it would ignore the timestamps. */
   readonly transactTimed: Method<TransactRequest, TransactResponse>
-  /** Only Quorate has it. */
+  /** Only Quorate serves this method. */
   readonly viewMembers: Method<Record<string, never>, MembersViewResponse>
   readonly compact: Method<CompactionRequest, HeaderResponse>
   readonly grantLease: Method<LeaseGrantRequest, LeaseGrantResponse>
-  /** etcd ignores its metadata. */
+  /** `grantLease` with metadata that asks for a deadline. etcd ignores the metadata and grants an ordinary lease. */
   readonly grantWithDeadline: Method<LeaseGrantRequest, LeaseGrantResponse>
   readonly revokeLease: Method<{ readonly id: bigint }, HeaderResponse>
   /** A bidirectional stream. The client sends one request, and the server ends the call after its response. */

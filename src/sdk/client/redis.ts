@@ -5,7 +5,7 @@ import { type Login, passwordOf } from './credentials.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
 import { type Discovery, findAddresses, type ServedAddress } from './discovery.ts'
 
-/** Each request has a connection, so that one that waits for other nodes delays no other. */
+/** The limit of concurrent requests. Each has its own connection, so that a slow request delays no other. */
 const connectionCountMax = 16
 const connectMsMax = 2_000
 
@@ -20,7 +20,7 @@ export class RemoteRedis {
   readonly #sockets = new Set<Socket>()
   readonly #idle = new Set<Socket>()
   readonly #limit = new RequestLimit(connectionCountMax)
-  /** The first one is in use. */
+  /** The known Redis addresses. New connections try the first one first. */
   #addresses: readonly ServedAddress[] = []
   #isClosed = false
 
@@ -28,7 +28,7 @@ export class RemoteRedis {
     this.#options = options
   }
 
-  /** With the user and the password. Errors: those of `findAddresses`. */
+  /** Returns a Redis URL that includes the user and the password. Errors: those of `findAddresses`. */
   async url(): Promise<string> {
     const { login } = this.#options
     const [{ url } = { url: '' }] = await this.#find()
@@ -73,7 +73,7 @@ export class RemoteRedis {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  /** A client that protects its password with TLS must not send it to a port without. */
+  /** Returns the Redis addresses. A client with TLS and a password gets only those with TLS, to protect the password. */
   async #find(): Promise<readonly ServedAddress[]> {
     const { login, endpoints } = this.#options
     const found = await findAddresses('redis', this.#options)
@@ -89,7 +89,7 @@ export class RemoteRedis {
     this.#addresses = [...this.#addresses.filter((other) => other !== address), address]
   }
 
-  /** Tries the known addresses, and then those that the cluster tells now. */
+  /** Tries the known addresses, and then those that the cluster advertises now. */
   async #connect(signal: AbortSignal): Promise<Socket> {
     const problems = new Map<string, string>()
     for (const isKnown of [true, false]) {
@@ -129,7 +129,8 @@ export class RemoteRedis {
     })
     addressOf.set(socket.setEncoding('latin1').resume(), address)
     if (account === undefined) return socket
-    // A cluster without access control refuses the login, and serves the request. Any other refuses both.
+    // The reply to AUTH is ignored. After a refusal, a cluster without access control serves the request, and any other refuses
+    // it.
     const words = account.map((word) => Buffer.from(word).toString('latin1'))
     await exchange(socket, ['AUTH', ...words], signal)
     return socket
@@ -142,7 +143,7 @@ function isLoginMissing(reply: LocalReply): boolean {
 
 const addressOf = new WeakMap<Socket, ServedAddress>()
 
-/** After an error, the socket is destroyed. Error: `connection-lost`. */
+/** Sends one request and returns its reply. After the error `connection-lost`, the socket is destroyed. */
 function exchange(socket: Socket, words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
   const { promise, resolve, reject } = Promise.withResolvers<LocalReply>()
   let received = ''

@@ -22,7 +22,7 @@ const transient: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'learner-unsupported',
 ])
 
-/** The last one means that the cluster had no users when the client logged in. */
+/** Errors that a new login cures. `user-name-empty` means that the cluster had no users when the client logged in. */
 export const needsLogin: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'auth-token-invalid',
   'access-changed',
@@ -36,7 +36,7 @@ export function nextStep(end: CallEnd, isWrite: boolean): NextStep {
   return transient.has(code) && !(isWrite && mayBeApplied(end)) ? 'elsewhere' : 'fail'
 }
 
-/** `member` is the address of the server, for the text. */
+/** Returns the error for the caller of a failed call. `member` is the address of the server, for the message. */
 export function errorOf(end: CallEnd, isWrite: boolean, member: string): QuorateError {
   const reason =
     end.kind === 'lost' ? end.text : (end.detail ?? end.text.replace(/^(etcdserver|quorate): /, ''))
@@ -49,7 +49,7 @@ export function errorOf(end: CallEnd, isWrite: boolean, member: string): Quorate
   return new QuorateError(end.kind === 'lost' ? 'connection-lost' : codeOf(end), `${reason} (${member})`)
 }
 
-/** Errors with these statuses are decided before a write, or by the write itself, which then changes nothing. */
+/** Statuses that prove that a write has changed nothing: it was refused before or while it was applied. */
 const decided: ReadonlySet<number> = new Set([
   grpcStatus.invalidArgument,
   grpcStatus.notFound,
@@ -81,7 +81,7 @@ const codesOfStatuses: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCod
 function codeOf({ status, text, outcome }: Refusal): ErrorCode {
   // grpc-go refuses such a request before etcd sees it.
   if (text.includes('message larger than max')) return 'request-too-large'
-  // The only error of Quorate with this status that a client can cause.
+  // Of Quorate's errors with the status UNKNOWN, a client can cause only this one.
   if (status === grpcStatus.unknown && outcome === 'none') return 'topic-not-found'
   return codeOfText(text, outcome) ?? codesOfStatuses.get(status) ?? 'invalid-argument'
 }

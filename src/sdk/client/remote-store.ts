@@ -110,13 +110,13 @@ export class RemoteStore
     return { calls: store.#calls, holdings: store.#holdings, view, jobPort }
   }
 
-  /** For the option `ttlSeconds`. Programs do not see it. */
+  /** Returns the function that grants the leases of keys with `ttlSeconds`. It is static, so that programs do not see it. */
   static deadlineGrantOf(store: RemoteStore): Client['grantLease'] {
     return async (ttlSeconds, options) => {
       const wait = readFields('grantLease', options, callFields)
       const request = { id: newLeaseId(), ttl: readLeaseSeconds(ttlSeconds, 'grantLease: ttlSeconds') }
       await store.#call(methods.grantWithDeadline, request, 'idempotent', wait).catch((error: unknown) => {
-        // An earlier attempt has granted it. A renewal would remove its deadline.
+        // An earlier attempt has granted the lease. Unlike `#grant`, this does not renew it, which would remove its deadline.
         if (!isQuorateError(error, 'lease-exists')) throw error
       })
       return request.id
@@ -131,7 +131,7 @@ export class RemoteStore
   ): Promise<Response> {
     this.#calls.assertOpen()
     if (wait.signal?.aborted === true) throw cancelled(wait.signal)
-    // Other calls show no change and cause none.
+    // Only linearizable reads and writes wait for earlier watches: other calls neither cause nor report a change to watch.
     const isOrdered = kind === 'read' || kind === 'write'
     const context = {
       members: this.#members,
@@ -328,7 +328,7 @@ export class RemoteStore
   }
 }
 
-/** The client chooses the id, so it can retry a grant: a lease with this id can only be its own. */
+/** Returns a random lease id. The client chooses it, so that a retried grant can recognise its own lease. */
 function newLeaseId(): LeaseId {
   return BigInt.asUintN(62, randomU64(createNodeEntropy())) + 1n
 }

@@ -1,4 +1,4 @@
-/** The clocks of the test clusters in this process, by their ports. A client and a cluster may be of different bundles. */
+/** The global key of the clocks of test clusters, by port. Global, because client and cluster may be in different bundles. */
 import type { TestClock, Time } from '../../base/io/index.ts'
 
 const registry = Symbol.for('quorate.testClocks')
@@ -15,7 +15,7 @@ export function announceTestClock(ports: readonly number[], clock: TestClock): (
   }
 }
 
-/** What differs in the time of a client of these addresses. Outside tests, nothing. */
+/** Returns the overrides of `Time` for a client of these addresses: the clock of a test cluster, or none. */
 export function timeAt(
   addresses: readonly { readonly host: string; readonly port: number }[],
 ): Partial<Time> {

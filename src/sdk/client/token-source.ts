@@ -3,7 +3,7 @@ import { messageOf, QuorateError } from '../../base/util/index.ts'
 
 export type TokenOption = string | (() => string | Promise<string>)
 
-/** The connections of a client log in at about the same time. */
+/** A token is reused for at most this long, so that connections which log in at about the same time share it. */
 const sharedMsMax = 10_000
 const callMsMax = 5_000
 const retryMs = 1_000
@@ -20,7 +20,7 @@ export class TokenSource {
     this.#time = time
   }
 
-  /** Error `connect-failed`, after which callers try again. */
+  /** Returns a token. Error `connect-failed`, after which callers try again. */
   async get(): Promise<string> {
     if (this.#last !== undefined && this.#time.wallMs() < this.#last.renewMs) return this.#last.token
     this.#renewing ??= this.#renew().finally(() => {
@@ -60,7 +60,7 @@ export class TokenSource {
   }
 }
 
-/** 0 if it is no JSON Web Token with an expiry. */
+/** Returns the expiry of a JSON Web Token in milliseconds since 1970, or 0 if the token has none. */
 function expiryMsOf(token: string): number {
   try {
     return 1_000 * JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()).exp || 0

@@ -21,11 +21,11 @@ export interface CallContext {
   readonly earlierWatches: Promise<void> | undefined
 }
 
-/** Members are tried at once, and in each further round after a backoff. */
+/** The first round tries all members without a delay. This backoff applies to the attempts after it. */
 const retries: BackoffPolicy = { firstMs: 25, maxMs: 500 }
 /** With a longer delay, a timer of Node fires at once. */
 const timerMsMax = 2 ** 31 - 1
-/** A server that refuses new tokens as well will not change its mind. */
+/** The limit of new logins per call: a server that also refuses fresh tokens will keep refusing. */
 const loginsMax = 2
 
 /** Runs a call, at several members if necessary, until it has a response, its deadline has passed or its signal is aborted. */
@@ -140,7 +140,7 @@ class UnaryCall<Response> implements CallHandlers {
     this.#startLater()
   }
 
-  /** Waits for the connection, the token and earlier watches. */
+  /** Waits for a connection and a token, and then starts the call. */
   async #prepare(): Promise<void> {
     const { members, credentials } = this.#context
     try {
@@ -148,7 +148,7 @@ class UnaryCall<Response> implements CallHandlers {
       if (credentials.token === undefined) await credentials.renew(this.#wait)
       this.start()
     } catch (error) {
-      // The login may have been that of another call, which had less time.
+      // A timeout is retried, because the login may be shared with another call that had a shorter deadline.
       const mayPass =
         isQuorateError(error, 'timeout') || (isQuorateError(error, 'connect-failed') && members.hasConnected)
       if (!mayPass) this.#fail(error)

@@ -17,14 +17,14 @@ import { eventOf } from './messages.ts'
 import { errorOf, needsLogin, nextStep } from './refusals.ts'
 
 const path = '/etcdserverpb.Watch/Watch'
-/** Bytes of events that wait for the reader. Above it, the server has to wait, and reads on from its history later. */
+/** Above this many bytes of unread events, flow control pauses the server. It continues from its history later. */
 const queueBytesMax = 1024 * 1024
 /** A watch is reopened at once, and from its second failure in a row after a backoff. */
 const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000, jitter: { min: 0, max: 1 } }
 const waitForLogin = { signal: undefined, timeoutMs: 7_000 }
 
 export interface WatchRequest extends KeyInterval {
-  /** 0: only new changes. */
+  /** The first revision to watch, or 0 for only new changes. */
   readonly fromRevision: number
   readonly previous: boolean
 }
@@ -49,11 +49,11 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   readonly #context: WatchContext
   readonly #lane: Lane
   readonly #events: AsyncGenerator<WatchEvent, undefined>
-  /** 0 until the server has said where the watch begins. */
+  /** The first revision that has not arrived completely. It is 0 until the server has said where the watch begins. */
   #nextRevision: number
-  /** Events of the next revision that have already arrived: the server sends a large revision in parts. */
+  /** How many events of `#nextRevision` have already arrived: the server sends a large revision in fragments. */
   #partCount = 0
-  /** The first revision of the current call, and the number of events that it has delivered for its last revision. */
+  /** The start revision of the current call, the revision of its last event, and its number of events of that revision. */
   #firstRevision = 0
   #lastRevision = 0
   #lastCount = 0
@@ -63,7 +63,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   #call: Call | undefined
   #token: string | undefined
   #failures = 0
-  /** Thrown when the reader has taken all events. */
+  /** The error that ended the watch. It is thrown once the reader has taken all events. */
   #error: unknown
   #isOver = false
   #wake = (): void => undefined
@@ -109,7 +109,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
         this.#call?.setPaused(false)
         for (const event of queue) {
           yield eventOf(event)
-          // The reader or its signal has ended the watch, and an error comes after the events before it.
+          // A watch that was ended delivers nothing more. A watch that has failed delivers its remaining events first.
           if (this.#isOver && this.#error === undefined) return undefined
         }
         if (this.#queue.length > 0) continue
@@ -171,7 +171,7 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
       filters: [],
       prevKv: previous,
       watchId: 0,
-      // Otherwise a message could have a thousand revisions, however large.
+      // Without fragments, one message could hold a thousand revisions of any size.
       fragment: true,
     }
   }

@@ -14,7 +14,7 @@ export class Calls {
   #end: { readonly text: string; readonly cause: unknown } | undefined
   #onIdle: (() => void) | undefined
 
-  /** Error `stopped`. */
+  /** Throws `stopped` once `end` has been called. */
   assertOpen(): void {
     if (this.#end !== undefined) throw stopped(this.#end.text, this.#end.cause)
   }

@@ -12,9 +12,9 @@ export interface QuorateOptions {
    * user of the machine can reach a port. Default: `false`, so the node does not listen.
    */
   readonly listen?: string | number | URL | false | undefined
-  /** The same for Kafka clients. Other programs need it for topics and jobs. Default: `false`. */
+  /** The address to listen on for Kafka clients, like `listen`. Other programs need it for topics and jobs. Default: `false`. */
   readonly listenKafka?: string | number | URL | false | undefined
-  /** The same for Redis clients. Default: `false`. */
+  /** The address to listen on for Redis clients, like `listen`. Default: `false`. */
   readonly listenRedis?: string | number | URL | false | undefined
   /** A further port, only for the schema registry. Default: `false`. */
   readonly listenSchemaRegistry?: string | number | URL | false | undefined

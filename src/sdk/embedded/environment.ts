@@ -45,7 +45,7 @@ function memoryStorage(): Storage {
   }
 }
 
-/** Timers that do not keep the program alive. Only pending calls do (`calls.ts`). */
+/** Returns a `Time` whose timers do not keep the program alive. Only pending calls do (`calls.ts`). */
 export function createQuietTime(replaced: Partial<Time> = {}): Time {
   return createNodeTime({ ...replaced, startTimer: (delayMs, callback) => new QuietTimer(delayMs, callback) })
 }

@@ -19,7 +19,7 @@ interface OpenLink {
   end(): void
 }
 
-/** The watches, leases and topics that a program holds at its node or client, and their end. */
+/** Tracks the watches, leases and Kafka link that a program holds at its node or client, and ends them when that closes. */
 export class Holdings {
   readonly #calls: Calls
   readonly #revokeLease: KeyStore['revokeLease']
@@ -62,7 +62,7 @@ export class Holdings {
       try {
         await this.#revokeLease(id, options)
       } catch (error) {
-        // After `close`, it was revoked there.
+        // `stopped` is no failure, because `close` revokes all held leases itself.
         if (!isQuorateError(error, 'lease-not-found', 'stopped')) throw error
       }
     }
@@ -71,7 +71,7 @@ export class Holdings {
     return lease
   }
 
-  /** The program has begun to use topics. */
+  /** Registers the Kafka link, once the program uses topics, so that it is closed with the rest. */
   link(link: OpenLink): void {
     this.#link = link
   }
@@ -96,7 +96,7 @@ export class Holdings {
   }
 
   async #close(text: string, stop: () => void | Promise<void>): Promise<void> {
-    // The handlers of records that are still running may need keys and locks.
+    // The link closes first, because record handlers that are still running may need keys and locks.
     if (this.#link !== undefined) await this.#calls.track(this.#link.close())
     this.#beforeClose.abort()
     // Revoke held leases, so that other programs need not wait for their end. A lease that cannot be revoked ends by itself.

@@ -16,7 +16,7 @@
  * - `contract`: the types that programs use. `node`: the implementation of each call.
  * - `operations`, `store-arguments`, `records`, `settings`: check the arguments. `copies`: copies the results.
  * - `requests`: runs reads and writes. `calls`: tracks pending calls. `watch`, `leases`: watches and held leases.
- *   `holdings`: all of a program, and their end. `versions`: the keys of Redis clients, through a session in this process.
+ *   `holdings`: ends all of these at `close`. `versions`: the keys of Redis clients, through a session in this process.
  * - `environment`: the I/O of the server. `messaging`: loads the calls for topics.
  *
  * Locks, elections and everything else that is built on keys comes from `coordination`.

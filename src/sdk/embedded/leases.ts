@@ -19,7 +19,7 @@ export interface HeldLeaseOptions {
   renew(timeoutMs: number): Promise<unknown>
   revoke: Lease['release']
   /**
-   * Whether the lease can only expire in this process, whose clocks for leases stand still during a pause. It then gets one more
+   * Whether the lease can only expire in this process, whose lease clock stands still during a pause. It then gets one more
    * attempt after its time has passed. Default: false.
    */
   expiresOnlyHere?(): boolean
@@ -68,7 +68,7 @@ export class HeldLease implements Lease {
     this.#lost.abort(reason)
   }
 
-  /** Counts from the last request: its response can be old, for example if the program was paused before it could read it. */
+  /** Schedules the next renewal, counted from when the last was sent: a pause of the program can delay its response. */
   #renewAfter(sentMs: number): void {
     const dueMs = sentMs + 1000 * this.ttlSeconds * renewalShare
     this.#renewIn(Math.max(0, dueMs - this.#options.time.monotonicMs()))

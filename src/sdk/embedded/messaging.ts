@@ -4,7 +4,7 @@ import type { TopicOptions } from '../topics/index.ts'
 import type { Holdings } from './holdings.ts'
 import { loadMessaging } from './lazy.cjs'
 
-/** The calls for topics. The first one loads their code. */
+/** Returns the calls for topics and jobs. The first such call loads their code. */
 export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messaging {
   let opened: Messaging | undefined
   const open = (): Messaging => {

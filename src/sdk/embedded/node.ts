@@ -89,7 +89,7 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
   }
 }
 
-/** Where other members, or else clients, reach this node. */
+/** Returns the hosts at which other members reach this node, or those for clients if it does not listen for peers. */
 function ownHosts({ config }: Settings): string[] {
   const urls = config.peerAddresses.length > 0 ? config.peerUrls : config.advertisedClientUrls
   return urls
@@ -136,7 +136,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     )
   }
 
-  /** For the option `ttlSeconds`. Programs do not see it. */
+  /** Returns the function that grants the leases of keys with `ttlSeconds`. It is static, so that programs do not see it. */
   static deadlineGrantOf(node: EmbeddedNode): Quorate['grantLease'] {
     return async (ttlSeconds, options) => {
       const wait = readFields('grantLease', options, callFields)
@@ -363,7 +363,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     return this.close()
   }
 
-  /** Ends all watches and leases after a failure. Called twice: when the group stops, and with `error` when the server has. */
+  /** Ends all watches and leases after a failure. Called twice: when the group stops, and with `error` after the server. */
   failed(error: unknown): void {
     if (this.#holdings.isClosing) return
     this.#requests.endReads()

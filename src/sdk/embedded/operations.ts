@@ -76,7 +76,7 @@ export const sortFields: SortFields = {
   sortTarget: oneOf(['key', 'version', 'create', 'mod', 'value']),
 }
 
-/** The default order. `none` returns keys in their natural order; any other sort target needs an explicit order. */
+/** Returns the order, or its default: `none` for keys, which are stored in order, and `ascend` for other targets. */
 export function orderOf(
   order: RangeOperation['sortOrder'] | undefined,
   target: RangeOperation['sortTarget'],

@@ -63,7 +63,7 @@ export class Requests {
       for (let attempt = 1; ; attempt++) {
         const { result: applied } = await this.#propose(write, { timeoutMs, guard })
         const { revision, result } = applied
-        // The program needs no permission, so a change of permissions only means that the command had an old version.
+        // The program needs no permission. The command only carried an outdated access version, so it is proposed again.
         if (result.kind === 'refused' && result.code === 'access-changed' && attempt < attemptsMax) continue
         if (result.kind === 'refused') throw errorOf(result)
         assert(isOfKind(result, kind), 'the result has the kind of the command')
@@ -76,7 +76,7 @@ export class Requests {
     schedulerOf(this.#time).etcd.noteRequest(this.#time.monotonicMs())
   }
 
-  /** An aborted write that has waited must not undo what the program has written since. */
+  /** Returns a guard that drops a waiting write once `signal` is aborted, so that it cannot undo the program's later writes. */
   guardOf(signal: AbortSignal | undefined): WriteGuard | undefined {
     return signal && WriteGuard.ofLocalCall(this.#time, () => signal.aborted)
   }

@@ -52,7 +52,7 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
         ...(given.redisMode !== undefined && { 'redis-mode': given.redisMode }),
         ...(registryUrl !== undefined && { 'listen-schema-registry-urls': registryUrl }),
         'data-dir': directory ?? 'memory',
-        // The flag needs a URL. A node that is not to listen loses it below.
+        // The flag needs a URL. For a node that must not listen, the address is removed from the config below.
         'listen-client-urls': clientUrl || 'http://127.0.0.1:0',
         'listen-kafka-urls': (kafkaUrl ?? '').replace(/^http:/, 'kafka:'),
         'listen-redis-urls': (redisUrl ?? '').replace(/^http:/, 'redis:'),

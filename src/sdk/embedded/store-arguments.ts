@@ -96,7 +96,7 @@ export function readWatch(
   options: WatchOptions | undefined,
 ): {
   readonly interval: KeyInterval
-  /** 0: only new changes. */
+  /** The first revision to watch, or 0 for only new changes. */
   readonly fromRevision: number
   readonly previous: boolean
   readonly signal: AbortSignal | undefined

@@ -23,7 +23,7 @@ import type { WaitOptions } from './requests.ts'
 export interface VersionsOptions {
   readonly run: Server['runRedis']
   readonly calls: Calls
-  /** For the limits of calls. */
+  /** Supplies the timers for the timeouts of calls. */
   readonly time: Time
 }
 
@@ -70,7 +70,7 @@ function word(given: unknown, name: string): string {
   return latin1FromBytes(bytes(given, name))
 }
 
-/** It has no default: a program that forgot it would add a version with each write. */
+/** Reads the option `context`. It has no default, because a program that forgot it would add a version with each write. */
 function readContext(given: unknown, name: string): string {
   if (typeof given === 'string') return word(given, name)
   throw invalid(`${name} must be the context from versions.get, or '', not ${describe(given)}`)

@@ -57,14 +57,14 @@ export interface MessagingOwner {
   route(): Promise<BrokerRoute>
   readonly registry?: RegistryCall | RemoteRegistry | undefined
   readonly calls: PendingCalls
-  /** Undefined for a client of brokers. */
+  /** The key store, or undefined for a client of brokers. */
   readonly keys?: JobKeys | undefined
   readonly jobPort?: JobPort | undefined
-  /** Its timers do not keep the program alive. */
+  /** A `Time` whose timers do not keep the program alive. */
   readonly time: Time
 }
 
-/** The owner has to close or end `link`. */
+/** Returns the calls and their shared link to the brokers. The owner has to close or end `link`. */
 export function openMessaging(owner: MessagingOwner): {
   readonly messaging: Messaging
   readonly link: Pick<KafkaLink, 'close' | 'end'>

@@ -13,12 +13,12 @@ export interface RemoteBrokers {
   readonly brokers: readonly Address[]
   /** Called for each connection with TLS, so that a new certificate needs no restart. */
   tls(): ConnectionOptions
-  /** A function gives tokens. */
+  /** If `password` is a function, it returns tokens of an OpenID Connect provider. */
   readonly login: { readonly name: string; readonly password: string | (() => Promise<string>) } | undefined
   readonly sasl: SaslMechanism
 }
 
-/** The way to brokers in other processes. */
+/** Returns the route to brokers in other processes. */
 export function remoteRoute({ brokers, tls, login, sasl }: RemoteBrokers): BrokerRoute {
   const connectTls: NodeNetworkOptions['connectTls'] = (options, host) =>
     process.getBuiltinModule('node:tls').connect({

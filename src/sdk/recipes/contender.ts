@@ -18,7 +18,7 @@ export interface Contender {
   /** "NAME/", which all keys of the line begin with. */
   readonly prefix: Uint8Array
   readonly key: Uint8Array
-  /** Its place in the line, and its fencing token. */
+  /** The order of the contender in the line, and its fencing token. */
   readonly createRevision: number
 }
 
@@ -26,28 +26,28 @@ export interface ContendOptions {
   readonly ttlSeconds: number
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
-  /** Its value is `sharedValue`. Others may have the same value, which then means nothing. */
+  /** True if the contender wants a shared lock. Its value cannot tell: a candidate of an election may also have `sharedValue`. */
   readonly isShared?: boolean
   /** The prefix of the key that `proceed` gives the lease in place of its key in the line. */
   readonly movesTo?: Uint8Array
 }
 
-/** Hooks for the owner of a line, which run before its wait ends. */
+/** What `proceed` gets when its contender has become the first of the line. */
 export interface Turn {
   readonly own: Contender
   readonly signal: AbortSignal
-  /** Must be called before it waits for others. */
+  /** Starts the deadline `waitMs`. `proceed` must call it before it waits for other programs. */
   waiting(): void
 }
 
 export const sharedValue = 'shared'
 const slash = 0x2f
-/** A read that has found only other keys is repeated for so many times as many. */
+/** If a read finds only keys that do not count as contenders, it is repeated with a limit this many times as high. */
 const limitGrowth = 16
 
 /**
- * Resolves when the new contender is the owner, or with what `proceed` returns then: another key of the same lease. If it
- * fails, no key is left.
+ * Adds a contender to the line, and resolves with it when it is the owner. `proceed` may then exchange its key for another key of
+ * the same lease. After a failure, no key is left.
  */
 export async function becomeOwner(
   environment: CoordinationEnvironment,
@@ -78,7 +78,7 @@ export async function becomeOwner(
   }
 }
 
-/** The keys of the line begin with the name and a slash. */
+/** Returns "NAME/", the prefix of all keys of the line. */
 export function linePrefix(name: Key): Uint8Array {
   const bytes = readBytes(name, 'the name')
   if (bytes.length === 0) throw invalid('the name is empty')
@@ -109,7 +109,7 @@ export async function readOwner(
   }
 }
 
-/** Holds as long as the contender is in the line. An owner stays the owner until its key is deleted. */
+/** Returns a condition that holds while the contender's key exists. An owner stays the owner until its key is deleted. */
 export function isInLine({ key, createRevision }: Pick<Contender, 'key' | 'createRevision'>): CompareInput {
   return { key, target: 'create', number: createRevision }
 }
@@ -128,7 +128,7 @@ async function enter(
   const key = lease.keyIn(prefix)
   const findOwner = oldestIn(prefix)
   const compare: CompareInput[] = [{ key, target: 'create' }]
-  // An attempt that timed out may be applied after the lease has moved on. Its key would block the line until the lease ends.
+  // An attempt that timed out may be applied after `moveTo`. Its key would then block the line until the lease ends.
   if (movesTo !== undefined)
     compare.push({ key: movesTo, prefix: true, target: 'lease', result: 'notEqual', lease: lease.id })
   const result = await persist(environment, signal, () =>
@@ -182,7 +182,7 @@ async function waitForTurn(
   }
 }
 
-/** Resolves when the key was deleted, or something in the range was changed, or when that cannot be known. */
+/** Resolves when the key is deleted, when a key of a range changes, or when a compaction hides whether that happened. */
 export async function untilChanged(
   environment: CoordinationEnvironment,
   { key, ...options }: { readonly key: Uint8Array } & WatchOptions & { readonly signal: AbortSignal },

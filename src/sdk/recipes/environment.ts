@@ -54,7 +54,7 @@ export async function persist<T>(
   }
 }
 
-/** Whether the same call can succeed later. A closed node stays closed, and a client that never had a connection gets none. */
+/** Whether the same call can succeed later. It cannot if the node is closed, or if the client has never connected. */
 function isTransient(error: unknown): boolean {
   if (!isQuorateError(error) || error.code === 'stopped' || error.code === 'connect-failed') return false
   return error.retriable || error.code === 'outcome-unknown'

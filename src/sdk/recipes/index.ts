@@ -3,8 +3,8 @@
  * `KeyStore`.
  *
  * Invariants:
- * 1. A program learns that it has lost something before the cluster gives it to another one, as far as its clock runs evenly. The
- *    fencing token is for the rest.
+ * 1. A program learns that it has lost something before the cluster gives it to another one, unless its clock drifts. The fencing
+ * token covers that case, and a program that cannot stop in time.
  * 2. Everything that a program owns is attached to a lease of its own. So a call that fails, or a program that dies, leaves no
  *    key.
  * 3. A waiter watches one key, so a change wakes one program and no herd.

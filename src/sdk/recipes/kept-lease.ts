@@ -2,10 +2,10 @@ import type { Timer } from '../../base/io/index.ts'
 import { concatBytes, isQuorateError, type LeaseId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type CoordinationEnvironment, persist } from './environment.ts'
 
-/** A lease is renewed after this share of its TTL. One attempt has another share to succeed, so several fit in. */
+/** A lease is renewed after `renewalShare` of its TTL. An attempt times out after `attemptShare`, so several fit in. */
 const renewalShare = 1 / 3
 const attemptShare = 1 / 4
-/** Delay after a failed renewal. */
+/** The delay after a failed renewal, as a share of the TTL. */
 const retryShare = 1 / 40
 /** A safety margin, as a share of the TTL: clocks drift, and timers fire late. */
 const unusedShare = 1 / 20
@@ -72,7 +72,7 @@ export class KeptLease {
     return concatBytes([prefix, utf8Encode(this.id.toString(16))])
   }
 
-  /** Reads the clock, so it is right even before the timers of a paused program have run. If it is false, `signal` is aborted. */
+  /** Whether the lease is held. It reads the clock, so it is right just after a pause too. If false, `signal` is aborted. */
   get isAlive(): boolean {
     const isOver = this.#environment.time.monotonicMs() >= this.#heldUntilMs
     if (isOver && !this.signal.aborted) this.#lose()

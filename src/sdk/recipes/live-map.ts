@@ -23,7 +23,7 @@ export interface LiveMapChange<Value> {
  * compaction or a restore. Until it is closed, it keeps the program alive.
  */
 export interface LiveMap<Value> extends ReadonlyMap<string, Value>, AsyncDisposable {
-  /** Keys whose newest value could not be read, with the error. The map has the value before it. */
+  /** Keys whose newest value could not be read, with the error. The map keeps their previous value. */
   readonly problems: ReadonlyMap<string, unknown>
   /** Aborted when the map no longer follows. The reason is a `QuorateError`: `cancelled` after `close`. */
   readonly signal: AbortSignal
@@ -88,7 +88,7 @@ class Following<Value> extends Map<string, Value> implements LiveMap<Value> {
 
   onChange(listener: (change: LiveMapChange<Value>) => void, options?: unknown): () => void {
     refuseOptions('onChange', options)
-    // A function of its own, so that the same listener can be added twice.
+    // The wrapper lets the same listener be added twice.
     const entry = (change: LiveMapChange<Value>): void => listener(change)
     this.#listeners.add(entry)
     return () => void this.#listeners.delete(entry)
@@ -143,7 +143,7 @@ class Following<Value> extends Map<string, Value> implements LiveMap<Value> {
         if (isQuorateError(error, 'revision-compacted')) continue
         const isOurs = isQuorateError(error)
         this.#over.abort(isOurs ? error : new QuorateError('cancelled', 'a listener threw', { cause: error }))
-        // Like an error in a listener of Node's events, it is not handled here.
+        // A listener's error stays unhandled, as with Node's event emitters.
         if (!isOurs) throw error
       }
     }
@@ -163,7 +163,7 @@ class Following<Value> extends Map<string, Value> implements LiveMap<Value> {
         ;({ revision, more } = page)
       } catch (error) {
         if (revision === 0 || !isQuorateError(error, 'revision-compacted')) throw error
-        // The revision of the earlier pages is gone. A newer one has all keys, too.
+        // The revision of the earlier pages was compacted, so the list starts again at the current revision.
         pairs.length = 0
         revision = 0
       }

@@ -33,7 +33,7 @@ export interface Lock extends AsyncDisposable {
   readonly fencingToken: number
   /** Aborted when the lock is released or lost. */
   readonly signal: AbortSignal
-  /** Reads the clock, so it is right even just after the program was paused. */
+  /** Whether the lock is still held. It reads the clock, so it is right even just after the program was paused. */
   readonly isHeld: boolean
   /** For the `compare` of a transaction that must only happen while the lock is held. */
   readonly condition: CompareInput
@@ -43,7 +43,7 @@ export interface Lock extends AsyncDisposable {
 
 /** A lock whose owner has a value that others can read. */
 export interface Leadership extends Lock {
-  /** Replaces the value. Error `lease-not-found`: another one leads. */
+  /** Replaces the value. Error `lease-not-found`: this program no longer leads. */
   proclaim(value: Key): Promise<void>
 }
 
@@ -107,7 +107,7 @@ function leaderOf(pair: KeyValue | undefined): Leader | undefined {
   return pair === undefined ? undefined : { value: textOf(pair), fencingToken: pair.createRevision }
 }
 
-/** Watches only the key of the leader, or the whole line while there is none. */
+/** Yields the leader, and again after each change. It watches only the leader's key, or the whole line while there is none. */
 export async function* watchLeader(
   environment: CoordinationEnvironment,
   name: Key,

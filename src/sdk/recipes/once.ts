@@ -13,7 +13,7 @@ export interface OnceOptions extends WaitOptions {
   readonly keepSeconds?: number | undefined
 }
 
-/** The result of `work` is the value of `key`. A lock of the same name keeps others from doing the work meanwhile. */
+/** Stores the result of `work` in `key`, unless that exists. A lock of the same name keeps others from working meanwhile. */
 export async function once<T>(
   environment: CoordinationEnvironment,
   key: Key,
@@ -38,14 +38,17 @@ export async function once<T>(
         success: [{ kind: 'put', key, value, lease }],
       })
       if (!succeeded) throw goneError()
-      // The first caller gets what all later ones get.
+      // The result goes through JSON, so that the first caller gets the same value as all later ones.
       return parseExactJson(value) as T
     },
     wait,
   )
 }
 
-/** Only a lease with a deadline follows a test clock. Elsewhere an ordinary one is safer: no wrong clock shortens it. */
+/**
+ * Grants a lease with a deadline under a test clock, which only those follow. Otherwise it grants an ordinary lease, which no
+ * wrong clock can shorten.
+ */
 function grantLease(
   { store, time, grantWithDeadline }: CoordinationEnvironment,
   seconds: number,

@@ -31,7 +31,7 @@ export interface Queue<Item> {
 /** An item that this program has taken. If it is released or lost before `done`, another program gets it. */
 export interface QueueJob<Item> extends Lock {
   readonly item: Item
-  /** 1 for the first program that has taken it. */
+  /** How many times the item has been taken, including this time. */
   readonly attempt: number
   /** Removes the item from the queue. Error `lease-not-found`: it was lost, and another program may have it. */
   done(): Promise<void>
@@ -115,7 +115,7 @@ async function nextItem(
   for (;;) {
     const claimed = await read({ kind: 'range', key: claims, prefix: true })
     const ids = pairsOf(claimed, 0).map(({ key }) => key.subarray(claims.length))
-    // Only this program can add a claim now, so there is a free item among these, or none at all.
+    // Only this program can add a claim now. So if any item is free, one of the oldest `ids.length + 1` items is.
     const waitingItems = await read({ ...oldestIn(items), limit: ids.length + 1 })
     if (!claimed.succeeded || !waitingItems.succeeded) throw goneError()
     const free = pairsOf(waitingItems, 0).find(

@@ -1,11 +1,11 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 
-/** A function that hangs, or that awaits another transaction on its keys, holds up the next one only this long. */
+/** The longest turn. A function that hangs, or awaits another transaction on its keys, delays the next one only this long. */
 const turnMsMax = 500
 
 /**
  * Lets the transactions of one program that have lost a conflict retry one after the other, if they change the same key.
- * Together, all but one would lose again in each round. It only saves work: the conditions of a commit keep it serializable.
+ * Retried together, all but one would lose again. The turns only save work: the conditions of a commit keep it serializable.
  */
 export class RetryTurns {
   readonly #time: Time

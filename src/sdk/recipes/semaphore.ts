@@ -7,7 +7,7 @@ import { invalid, lockWaitMsDefault, ttlSecondsDefault, waitMsOf } from './optio
 
 /**
  * A lock with several owners. Programs first stand in the line NAME/line/. Only the first of it may take a permit,
- * NAME/held/LEASE. So while it counts the permits, there can only become fewer, and only it is woken when one is given back.
+ * NAME/held/LEASE. So while it counts the permits, their number can only fall, and a release wakes only this program.
  */
 export async function semaphore(
   environment: CoordinationEnvironment,

@@ -54,7 +54,7 @@ export async function runTransaction<T>(
       } catch (error) {
         attempted.end(isQuorateError(error, 'records-pending') ? undefined : (error ?? 'thrown'))
         signal.throwIfAborted()
-        // The state of the first read is gone. The next attempt reads a newer one.
+        // The revision of the first read was compacted. The next attempt reads a newer one.
         if (!(attempted.hasRead && isQuorateError(error, 'revision-compacted'))) throw error
       }
       await backoff.wait()
@@ -85,13 +85,13 @@ interface Change {
 class Attempt implements TransactionKeys, OpenTransaction {
   readonly #environment: CoordinationEnvironment
   readonly #signal: AbortSignal
-  /** Revision of the first read. All others see the same state. */
+  /** The revision of the first read, or 0 before it. All later reads use it. */
   #revision = 0
   #firstRead: Promise<unknown> | undefined
   /** The read set, which the commit must find unchanged: keys, and prefixes. */
   readonly #keysRead = new Map<string, CompareInput>()
   readonly #prefixesRead = new Map<string, CompareInput>()
-  /** By key. */
+  /** The write set, by key. */
   readonly #changes = new Map<string, Change>()
   readonly #records: (RecordInput | Promise<RecordInput>)[] = []
   /** For each key, the last work that topics and queues have deferred. */
@@ -140,7 +140,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
     const bytes = bytesOf(prefix)
     const listed = await this.#read({ kind: 'range', key: bytes, prefix: true })
     const name = latin1FromBytes(bytes)
-    // One condition finds new and changed keys, and one for each key finds that it was deleted.
+    // The condition on the prefix detects new and changed keys. Deletions need a condition for each listed key.
     const isUnchanged = { target: 'mod', result: 'less', number: this.#revision + 1 } as const
     this.#prefixesRead.set(name, { ...isUnchanged, key: bytes, prefix: true })
     const pairs = new Map<string, KeyValue>()
@@ -181,7 +181,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
     })
   }
 
-  /** The commit checks its fields. */
+  /** Keeps a copy of the record. Its fields are checked only at the commit. */
   append(record: RecordInput, options?: unknown): void {
     refuseOptions('runTransaction: append', options)
     if (typeof record !== 'object' || record === null) throw invalid('runTransaction: append needs a record')
@@ -239,7 +239,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
 
   // ---- the end ----------------------------------------------------------------------------------------------------
 
-  /** Undefined: it has committed. */
+  /** Calls the listeners of `onEnd`. `error` is undefined if the attempt has committed. */
   end(error: unknown): void {
     for (const listener of this.#endListeners.splice(0)) listener(error)
   }
@@ -269,7 +269,8 @@ class Attempt implements TransactionKeys, OpenTransaction {
   }
 
   async #read(range: RangeInput): Promise<readonly KeyValue[]> {
-    // Reads can run at the same time, but the first one selects the revision. It begins at once, so that there is only one.
+    // Later reads wait for the first, which selects the revision. The first starts without an `await`, so no other can be first
+    // too.
     if (this.#firstRead !== undefined) await this.#firstRead
     const reading = this.#environment.store.transaction(
       { success: [{ ...range, revision: this.#revision }] },

@@ -6,7 +6,7 @@ import { invalid } from './options.ts'
 
 /** A key may outlive its TTL by this share, and by at least a second. */
 const slackShare = 0.01
-/** The cluster deletes all keys of a lease in one step. */
+/** The limit of writes that share a lease, because the cluster deletes all keys of a lease in one step. */
 const usesMax = 1_000
 const leaseCountMax = 64
 
@@ -16,10 +16,10 @@ type Grant = (seconds: number, options: Pick<CallOptions, 'timeoutMs'>) => Promi
 interface SharedLease {
   readonly id: Promise<LeaseId>
   readonly seconds: number
-  /** When it was requested. */
+  /** When the lease was requested, on the monotonic clock and on the wall clock. */
   readonly sinceMs: number
   readonly sinceWallMs: number
-  /** The call that waits for the grant. Callers with another timeout must not depend on it. */
+  /** The options of the grant while it is pending. Callers with another timeout must not share it until then. */
   pending: CallOptions | undefined
   uses: number
 }
@@ -45,7 +45,7 @@ export function ttlSecondsOf(
 export class TtlLeases {
   readonly #grant: Grant
   readonly #time: Time
-  /** The oldest first. */
+  /** The leases that later writes may share, oldest first. */
   #leases: SharedLease[] = []
 
   constructor(grant: Grant, time: Time) {
@@ -53,7 +53,7 @@ export class TtlLeases {
     this.#time = time
   }
 
-  /** Calls `write` with a lease for each TTL; once more with new ones if somebody has revoked one. */
+  /** Calls `write` with a lease for each TTL. If one of them was revoked, it calls `write` once more with new leases. */
   async use<T>(
     ttlsSeconds: readonly number[],
     call: CallOptions,
@@ -76,7 +76,7 @@ export class TtlLeases {
     const grantedSeconds = Math.ceil(ttlSeconds) + Math.max(1, Math.floor(ttlSeconds * slackShare))
     let lease = this.#leases.find(({ seconds, sinceMs, sinceWallMs, pending, uses }) => {
       if (pending !== undefined && pending.timeoutMs !== timeoutMs) return false
-      // The monotonic clock stands still while the machine sleeps.
+      // The wall clock counts too, because the monotonic clock stands still while the machine sleeps.
       const leftSeconds = seconds - Math.max(nowMs - sinceMs, wallMs - sinceWallMs) / 1000
       return ttlSeconds <= leftSeconds && leftSeconds <= grantedSeconds && uses < usesMax
     })
@@ -95,7 +95,7 @@ export class TtlLeases {
     return lease
   }
 
-  /** The signal of one caller must not end a grant that others wait for. */
+  /** Waits for the grants. `signal` ends only this wait, because other callers may wait for the same grants. */
   async #granted(leases: readonly SharedLease[], { signal }: CallOptions): Promise<LeaseId[]> {
     const wait = new Wait(this.#time, signal)
     wait.endAfter(Number.POSITIVE_INFINITY, 'the grant has the timeout')

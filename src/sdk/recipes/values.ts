@@ -68,7 +68,7 @@ export async function putIf(
   return leases.use([ttlSeconds], call, ([id]) => put({ ...copies, lease: id }))
 }
 
-/** For bytes that are used after the call has returned. Anything else stays, for the checks of the store. */
+/** Copies bytes that are used after the call has returned. Other values are returned as they are, for the store to check. */
 export function copyOf<Given>(given: Given): Given {
   return Object.prototype.toString.call(given) === '[object Uint8Array]'
     ? (copyBytes(given as Uint8Array) as Given)

@@ -9,7 +9,7 @@
  */
 import { ByteReader, ByteWriter, bytesFromHex, hexFromBytes, isQuorateError } from '../../base/util/index.ts'
 
-/** With all headers, a datagram fits into a packet of Ethernet, also in a tunnel. */
+/** The largest payload. With all headers, its datagram fits into an Ethernet packet, also in a tunnel. */
 export const messageBytesMax = 1_200
 export const replayCountMax = 4_096
 
@@ -25,7 +25,7 @@ export interface Range {
   readonly to: number
 }
 
-/** The messages of a publisher for one subscriber: from `start` up to `end`. It can repeat those from `oldest` on. */
+/** The messages of a publisher for one subscriber: from `start` up to `end`. It can resend those from `oldest` on. */
 export interface Window {
   readonly start: number
   readonly oldest: number
@@ -44,7 +44,7 @@ export interface Poll extends Window {
 
 export interface Status {
   readonly kind: 'status'
-  /** The subscriber needs nothing before it. */
+  /** The cumulative acknowledgement: the subscriber needs no message before this number. */
   readonly next: number
   readonly missing: readonly Range[]
 }
@@ -52,7 +52,7 @@ export interface Status {
 export type Body = Message | Poll | Status
 
 export interface Datagram {
-  /** 16 hex digits. */
+  /** The id of the sender, as 16 hex digits. */
   readonly sender: string
   /** It grows with each datagram of the sender, so a replay is recognised. */
   readonly counter: number
@@ -82,7 +82,7 @@ export function senderOf(bytes: Uint8Array): string {
   return hexFromBytes(bytes.subarray(senderAt.first, senderAt.end))
 }
 
-/** Undefined if it is malformed, or of another version. */
+/** Returns undefined if the datagram is malformed or has another version. */
 export function readDatagram(bytes: Uint8Array): Datagram | undefined {
   if (bytes[0] !== datagramVersion || bytes.length < headerBytes) return undefined
   try {

@@ -15,7 +15,7 @@ export type Received =
 /** What a subscriber has not read yet. When it is full, the oldest messages become a gap: the newest matter most. */
 export class Inbox {
   readonly #unread = new RingQueue<Received>(unreadMax)
-  /** By publisher. They are older than all that is unread. */
+  /** The range of dropped messages of each publisher. They are older than all unread events, so `take` returns them first. */
   readonly #dropped = new Map<string, Range>()
 
   add(received: Received): void {

@@ -8,7 +8,7 @@
  * 1. From its start on, a subscriber gets each number once and in order: as a message, or in a gap.
  * 2. While the publisher is heard, a gap has only messages that have left the replay buffer.
  * 3. Memory does not depend on the other side: a publisher never waits for a subscriber.
- * 4. Repeats are paced by acknowledgements. First transmissions are not paced.
+ * 4. Retransmissions are paced by acknowledgements. First transmissions are not paced.
  *
  * Files in reading order: `datagram` (docs/internals/formats/channels.md), `sender`, `receiver`, `inbox`.
  */

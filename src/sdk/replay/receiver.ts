@@ -7,9 +7,9 @@ const rangesMax = 64
 export class Receiver {
   readonly #publisher: string
   readonly #inbox: Pick<Inbox, 'add'>
-  /** Those that have overtaken others. They are within one replay buffer of `#next`. */
+  /** Payloads that have arrived out of order, by sequence number. They are within one replay buffer of `#next`. */
   readonly #early = new Map<number, Uint8Array>()
-  /** The first number that the inbox has not got. */
+  /** The next sequence number to pass to the inbox. */
   #next = 0
   /** The first number that is not known to exist. Undefined before the first datagram. */
   #end: number | undefined
@@ -19,7 +19,7 @@ export class Receiver {
     this.#inbox = inbox
   }
 
-  /** Returns the answer: to a poll, and to a message that shows a new loss. */
+  /** Takes a message or a poll. Returns the status to send back: for a poll, and for a message that reveals a new loss. */
   receive(body: Message | Poll): Status | undefined {
     if (this.#end === undefined) this.#next = body.start
     const knownEnd = this.#end ?? body.start
@@ -35,7 +35,7 @@ export class Receiver {
       : undefined
   }
 
-  /** The publisher is silent, so what is missing is lost. */
+  /** Reports all missing messages as gaps. It is called when the publisher has gone silent. */
   giveUp(): void {
     this.#advance(this.#end ?? 0)
   }

@@ -2,13 +2,13 @@ import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { present } from '../../base/util/index.ts'
 import { type Message, type Poll, replayCountMax, type Status, type Window } from './datagram.ts'
 
-/** While the subscriber is behind. The interval doubles with each poll that gets no answer. */
+/** The interval of polls while the subscriber is behind. It doubles with each poll that gets no answer. */
 const polls: BackoffPolicy = { firstMs: 10, maxMs: 1_000 }
-/** After so many, it gets only polls. */
+/** After this many unanswered polls, a subscriber gets only polls and no messages. */
 const unansweredMax = 10
-/** For one status. More would overflow the socket of the subscriber. */
+/** The limit of retransmissions for one status. More would overflow the socket of the subscriber. */
 const repeatsMax = 128
-/** And one for each message that the subscriber acknowledges. So repeats that are lost too cannot keep a link congested. */
+/** Credit for retransmissions grows at this rate, and by one per acknowledged message, so they cannot keep a link congested. */
 const repeatsPerMs = 0.5
 
 /** The latest messages of a publisher. */
@@ -17,7 +17,7 @@ export class ReplayBuffer {
   /** The next sequence number. */
   end = 0
 
-  /** Returns its sequence number. */
+  /** Stores a message and returns its sequence number. */
   add(payload: Uint8Array): number {
     this.#payloads[this.end % replayCountMax] = payload
     return this.end++
@@ -28,13 +28,13 @@ export class ReplayBuffer {
   }
 }
 
-/** What a publisher sends to one subscriber. It begins with the next message. */
+/** The state of a publisher for one subscriber, who gets the messages that are published after this was created. */
 export class Sender {
   readonly #buffer: ReplayBuffer
   readonly #start: number
   #acknowledged = -1
   #unansweredCount = 0
-  /** A token bucket: the repeats that were left after the last status. */
+  /** A token bucket: the retransmissions that were still allowed after the last status. */
   #credit = repeatsMax
   #statusMs = 0
   /** When `poll` has to be called. */
@@ -45,7 +45,7 @@ export class Sender {
     this.#start = buffer.end
   }
 
-  /** The subscriber needs no message that was published. */
+  /** True if the subscriber has acknowledged all messages that were published for it. */
   get isSettled(): boolean {
     return Math.max(this.#acknowledged, this.#start) >= this.#buffer.end
   }
@@ -62,7 +62,7 @@ export class Sender {
     return { kind: 'poll', ...this.#window() }
   }
 
-  /** Returns the messages to repeat. */
+  /** Takes the subscriber's status, and returns the messages to retransmit. */
   onStatus({ next, missing }: Status, nowMs: number): Message[] {
     const progress = Math.max(0, next - Math.max(this.#acknowledged, this.#start))
     const earned = progress + repeatsPerMs * (nowMs - this.#statusMs)

@@ -13,14 +13,14 @@ import {
 import type { ConsumeOptions } from './consumer-contract.ts'
 
 const prefetchBytesDefault = 8 * 1024 * 1024
-/** As in Java's consumer. A member that is removed in the middle of a record has worked in vain. */
+/** The default of Java's consumer. It is long, because a member that is removed during a record has worked in vain. */
 const rebalanceMsDefault = 300_000
 
 export interface ConsumeSettings extends Pick<ConsumeOptions, 'signal' | 'onSkip'> {
   readonly group: string | undefined
   readonly partition: number | undefined
   readonly start: Start
-  /** Undefined: the program does not expect any. */
+  /** True delivers tombstones and false skips them. Undefined means that the program does not expect any. */
   readonly tombstones: boolean | undefined
   readonly isUncommittedRead: boolean
   readonly prefetchBytes: number
@@ -28,7 +28,7 @@ export interface ConsumeSettings extends Pick<ConsumeOptions, 'signal' | 'onSkip
   readonly rebalanceMs: number
 }
 
-/** Error `invalid-argument`. */
+/** Checks the options of `consume` and fills in the defaults. Error `invalid-argument`. */
 export function readConsumeOptions(options: ConsumeOptions | undefined): ConsumeSettings {
   const read = readFields('consume', options, {
     group: optional(groupName),

@@ -1,5 +1,5 @@
 export interface BatchOptions {
-  /** Default: 1,000. */
+  /** The most records in a batch. Default: 1,000. */
   readonly maxRecords?: number | undefined
   /** A batch ends with the record that brings its encoded values to this size. Default: 256 KiB. */
   readonly maxBytes?: number | undefined
@@ -8,7 +8,7 @@ export interface BatchOptions {
 export interface ConsumeOptions {
   /** Consumers of a group share the partitions, and continue where the group has committed. Without one, nothing is committed. */
   readonly group?: string | undefined
-  /** Where to begin in a partition without a commit: also an offset, or a time. Default: `start`. */
+  /** Where to begin in a partition without a commit: `start`, `end`, an offset or a time. Default: `start`. */
   readonly from?: 'start' | 'end' | number | Date | undefined
   /** Reads only this partition. Not with a group. */
   readonly partition?: number | undefined
@@ -26,7 +26,7 @@ export interface ConsumeOptions {
   readonly onSkip?: ((skipped: SkippedRecords) => unknown) | undefined
   /** Default: `committed`, which leaves out aborted transactions and waits for open ones. */
   readonly isolation?: 'committed' | 'uncommitted' | undefined
-  /** The most that the consumer holds of records that the loop has not reached; a larger batch still comes. Default: 8 MiB. */
+  /** The limit for fetched records that the loop has not reached. A single larger batch is still fetched. Default: 8 MiB. */
   readonly prefetchBytes?: number | undefined
   /** After this time without a heartbeat, others get the partitions. A slow loop does not matter. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined
@@ -60,22 +60,23 @@ export interface SkippedRecords {
   /** Where the consumer continues. */
   readonly nextOffset: number
   readonly message: string
-  /** For `undecodable` and `tombstone`. */
+  /** The skipped record with its raw value, if the reason is `undecodable` or `tombstone`. */
   readonly record?: ConsumedRecord<Uint8Array | undefined>
 }
 
 /**
  * The records of a topic for one `for await` loop, in the order of each partition. A record is finished when the loop asks for
  * the next one, and only finished records are committed. So the record in hand comes again after `break`, `return`, an exception
- * or a crash. The loop throws only what will not pass: `topic-not-found`, `permission-denied`, `auth-failed`, `data-damaged`
+ * or a crash. The loop throws only errors that a retry cannot cure: `topic-not-found`, `permission-denied`, `auth-failed`,
+ * `data-damaged`
  * (also for a value that it cannot decode), `invalid-argument` for a tombstone that it does not expect, `offset-out-of-range`
  * (also for records that were deleted before it has read them), a refusal of the schema registry, and at its start the failure
  * to reach the cluster.
  */
 export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value>> {
-  /** For a loop over the records that have arrived together. They finish together. */
+  /** Yields the records that have arrived together as one array. They are finished together. */
   batches(options?: BatchOptions): AsyncIterable<ConsumedRecord<Value>[]>
-  /** Starts the consumer before its loop, and resolves when it knows where it begins. From then on, `end` leaves out nothing. */
+  /** Starts the consumer before its loop, and resolves when it knows its offsets. `from: 'end'` then misses no later record. */
   ready(): Promise<void>
   /** Commits now, the record or batch in hand included. Error `session-expired`: the group has given its partition to another. */
   commit(): Promise<void>

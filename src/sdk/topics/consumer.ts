@@ -30,10 +30,10 @@ interface BatchLimits {
   readonly maxBytes: number
 }
 
-/** The values of a larger batch survive collections of young garbage, which costs a fifth more CPU time. */
+/** The values of a larger batch would survive young-generation garbage collections, which costs a fifth more CPU time. */
 const batchDefaults: BatchLimits = { maxRecords: 1_000, maxBytes: 256 * 1024 }
 const oneRecord: BatchLimits = { ...batchDefaults, maxRecords: 1 }
-/** The limits of a batch do not count headers, so a record with more of them ends its batch. */
+/** A record with more headers than this ends its batch, because the limits of a batch do not count headers. */
 const ordinaryHeadersMax = 1_000
 /** A loop that awaits no I/O would keep heartbeats and an embedded node from running, so it is interrupted after this time. */
 const turnMs = 10
@@ -53,12 +53,12 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
   #started: Promise<void> | undefined
   #closed: Promise<void> | undefined
   #unregister: (() => void) | undefined
-  /** The batch that the loop is in, and its next record. */
+  /** The fetched records that the loop is working through, and the index of the next one. */
   #received: readonly ReceivedRecord[] = []
   #at = 0
-  /** What is finished when the loop asks for more. Of the positions of a partition, the last one counts. */
+  /** The positions that count as finished when the loop asks for more. For each partition, the last one counts. */
   readonly #inHand: Position[] = []
-  /** The request for the schema of a record, and then its decoder. */
+  /** The record whose schema was requested, with its decoder, which is a promise until the registry has answered. */
   #fetched: { readonly record: ReceivedRecord; decoder: Decoder | Promise<Decoder> } | undefined
   #turnEndMs = 0
   #hasLoop = false
@@ -66,7 +66,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
   #isStopped = false
   #failure: unknown
 
-  /** It does no I/O. Error `invalid-argument`. */
+  /** Does no I/O. Error `invalid-argument`. */
   constructor(
     link: KafkaLink,
     topic: string,
@@ -139,7 +139,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return this.#link === link
   }
 
-  /** Commits all that the loop has got. `store` takes the place of the plain commit. */
+  /** Commits all records that the loop has received. If `store` is given, it stores the offsets in place of a plain commit. */
   async commitWith(store: ((offsets: GroupOffsets) => Promise<void>) | undefined): Promise<void> {
     if (this.#settings.group === undefined) throw invalid('a consumer without a group commits nothing')
     // While the loop waits, `inHand` has records that it has not seen.
@@ -153,7 +153,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     refuseOptions('stop', options)
     this.#isStopped = true
     this.#consumer?.stop()
-    // No loop will come to its end.
+    // Without a loop, nothing else would close the consumer.
     if (!this.#hasLoop) this.#close().catch((error: unknown) => this.#link.warn(messageOf(error)))
   }
 
@@ -190,7 +190,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     }
   }
 
-  /** The calls of an owner that closes still work. If they do not, its node has failed, and the loop must say so. */
+  /** Closes the consumer for its owner. If the owner already rejects calls, its node has failed, and the loop throws that. */
   #closeWithOwner(): Promise<void> {
     try {
       this.#link.calls.assertOpen()
@@ -233,7 +233,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     if (this.#link.time.monotonicMs() > this.#turnEndMs) return undefined
     const record = this.#decode(received)
     if (record === undefined || 'reason' in record) return undefined
-    // All that is in hand is the record before it, whose place it takes.
+    // `#inHand` holds only the previous record, which is now finished. `#pass` replaces it with this one.
     for (const position of this.#inHand) this.#consumer.finish(position)
     this.#pass(received)
     return record
@@ -246,7 +246,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     this.#at++
   }
 
-  /** No records: the loop is over. */
+  /** Finishes the records in hand and waits for the next ones. An empty result means that the loop is over. */
   async #wait(limits: BatchLimits): Promise<ConsumedRecord<Value>[]> {
     if (this.#isWaiting) throw invalid('a consumer returns one record or batch at a time; await each')
     this.#isWaiting = true
@@ -276,14 +276,14 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
         this.#turnEndMs = time.monotonicMs() + turnMs
       }
       if (this.#consumer?.isRevoking === true) {
-        // The next owner gets these records.
+        // The partitions are being revoked, so these records are dropped. Their next owner gets them.
         taken.length = 0
         bytes = 0
         this.#inHand.length = 0
         this.#received = []
       }
       if (taken.length === maxRecords || bytes >= maxBytes || (isComplete && taken.length > 0)) return taken
-      // What was skipped needs no loop.
+      // Skipped records are finished at once, because the loop never gets them.
       if (taken.length === 0) this.#finish()
       isComplete = false
       const next = this.#received[this.#at]
@@ -309,7 +309,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return []
   }
 
-  /** Undefined for a tombstone. A promise while the registry is asked. */
+  /** Returns the decoder for a record: a promise while the registry is asked, and undefined for a tombstone. */
   #decoderOf(record: ReceivedRecord): Decoder | Promise<Decoder> | undefined {
     if (this.#fetched?.record === record) return this.#fetched.decoder
     const decoder = record.value && this.#codec.decoderOf(record.value, idHeaderOf(record, 'value'))
@@ -317,7 +317,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return decoder
   }
 
-  /** A registry that does not answer is asked again and again: the record is not to blame. */
+  /** Waits briefly for the requested schema. Transient errors of the registry are retried without limit and skip no record. */
   async #awaitSchema(): Promise<void> {
     const fetched = this.#fetched
     if (fetched === undefined) return
@@ -332,7 +332,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     }
   }
 
-  /** After a stop, the error is that of the last commit, and `close` has it too. */
+  /** Rethrows the error unless the consumer was stopped. In that case it is the last commit's error, which `close` reports. */
   #unlessStopped(error: unknown): typeof over {
     if (!this.#isStopped) throw error
     return over
@@ -344,7 +344,8 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     for (const received of this.#received.slice(this.#at, this.#at + maxRecords)) {
       const record = this.#decode(received)
       if (record === undefined) break
-      // The loop gets the records before one that ends it.
+      // This record will make the loop throw. Returning `maxBytes` ends the batch, so that the loop gets the earlier records
+      // first.
       if ('reason' in record && taken.length > 0 && this.#refusalOf(record) !== undefined) return maxBytes
       if ('reason' in record) await this.#skip(record)
       else taken.push(record)
@@ -363,7 +364,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     await this.#settings.onSkip?.(skipped)
   }
 
-  /** A program would take its results for complete, so the loop leaves out no record unless it has asked for that. */
+  /** Returns the error for skipped records, or undefined if the program allows the skip: silent gaps would falsify results. */
   #refusalOf({ reason, message }: SkippedRecords): QuorateError | undefined {
     const { onSkip, tombstones } = this.#settings
     if (onSkip !== undefined) return undefined
@@ -377,7 +378,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return new QuorateError('invalid-argument', `${message}; set the option tombstones to true or false`)
   }
 
-  /** Undefined: its schema is not known yet. */
+  /** Returns the decoded record, or why it is skipped, or undefined if its schema is not known yet. */
   #decode(received: ReceivedRecord): ConsumedRecord<Value> | SkippedRecords | undefined {
     const { value } = received
     if (value === undefined) {

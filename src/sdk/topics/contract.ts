@@ -21,7 +21,7 @@ export interface SchemaOptions {
   readonly register?: boolean | undefined
   /** Default: the name of the topic and "-value", or "-key". */
   readonly subject?: string | undefined
-  /** In place of a schema, values are written as this version, and read as they were written. Default: the latest. */
+  /** Without a schema of the program, values are written as this version, and read as they were written. Default: the latest. */
   readonly version?: number | undefined
   /** The Protobuf message that is written. Default: the first of the file. */
   readonly message?: string | undefined
@@ -32,18 +32,18 @@ export interface SchemaOptions {
 export interface TopicOptions<Value> {
   /** How values are stored. Default: JSON, whose type is what the caller expects; it is not checked. */
   readonly format?: 'json' | 'text' | 'bytes' | Codec<Value> | undefined
-  /** In place of `format`. `true`: by the schemas that the registry has for the topic. */
+  /** Encodes values by a schema, in place of `format`. `true` uses the schemas that the registry has for the topic. */
   readonly schema?: boolean | SchemaOptions | undefined
-  /** For `encodeKey` and `decodeKey`. */
+  /** The schema of keys, for `encodeKey` and `decodeKey`. */
   readonly keySchema?: boolean | SchemaOptions | undefined
-  /** Of the batches that this program sends. Default: none. */
+  /** The compression of the batches that this program sends. Default: none. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   /** A record is retried for this long. Default: 60 seconds. */
   readonly deliveryTimeoutMs?: number | undefined
 }
 
 export interface CreateTopicOptions {
-  /** Both default to the settings of the cluster. */
+  /** `partitions` and `replicas` default to the settings of the cluster. */
   readonly partitions?: number | undefined
   readonly replicas?: number | undefined
   /** Kafka's settings of a topic, such as `{ 'cleanup.policy': 'compact' }`. */
@@ -80,8 +80,8 @@ export interface Published {
 export interface Topic<Value> {
   readonly name: string
   /**
-   * Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. That can be the work of this call,
-   * if a response was lost.
+   * Creates the topic, and resolves when it can be used. Returns false if it already exists, and leaves it as it is. That can
+   * also happen if this call has created it and the response was lost.
    */
   create(options?: CreateTopicOptions): Promise<boolean>
   /**
@@ -99,7 +99,7 @@ export interface Topic<Value> {
   ): Promise<void>
   /** Publishes a record without a value, which deletes the key from a compacted topic. */
   publishTombstone(key: string | Uint8Array, options?: Omit<PublishOptions, 'key'>): Promise<Published>
-  /** The bytes of a key by `keySchema`, for any call that takes a key. They contain the id, so another version is another key. */
+  /** Encodes a key by `keySchema`, for any call that takes a key. The bytes contain the schema id, so they differ by version. */
   encodeKey(key: unknown): Promise<Uint8Array>
   /** The key of a consumed record by `keySchema`. Undefined if it has none. */
   decodeKey<Key = unknown>(
@@ -121,7 +121,7 @@ export interface TopicTransaction {
 }
 
 export interface TopicTransactionOptions {
-  /** Also commits what its loop has got, the record or batch in hand included. Await the transaction in the body of that loop. */
+  /** A consumer whose progress is committed too, with the record or batch in hand. Await the transaction in its loop body. */
   readonly consumer?: TopicConsumer<unknown> | undefined
   /**
    * The name of a writer that must exist only once. Its first transaction fences earlier clients with this id: theirs fail with

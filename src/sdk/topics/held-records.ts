@@ -4,11 +4,11 @@ const heldMax = 100_000
 
 /** Keeps the records of a topic in order while some of them wait for the id of their schema. */
 export class HeldRecords {
-  /** For each topic, when its last record will have been added. */
+  /** For each topic, a promise that resolves when its last held record has been added to the publisher. */
   readonly #tails = new Map<string, Promise<unknown>>()
   #count = 0
 
-  /** Undefined if a record of the topic can be added now. It never rejects. */
+  /** Returns what a new record of the topic has to wait for, or undefined if nothing is held. The promise never rejects. */
   tailOf(topic: string): Promise<unknown> | undefined {
     return this.#count === 0 ? undefined : this.#tails.get(topic)
   }

@@ -11,10 +11,10 @@ const timeoutMs = 30_000
 /** The time that `close` gives to the records that wait. */
 const flushMsMax = 10_000
 
-/** The way to the brokers. */
+/** How to reach the brokers. */
 export interface BrokerRoute {
   readonly network: Network
-  /** At least one. */
+  /** The bootstrap brokers, at least one. */
   readonly brokers: readonly Address[]
   /** Asks the cluster for its brokers again. */
   findBrokers?(): Promise<readonly Address[]>
@@ -24,7 +24,7 @@ export interface BrokerRoute {
 
 /** The pending calls of a node or client. They keep the program alive; sockets and timers do not. */
 export interface PendingCalls {
-  /** Error `stopped`. */
+  /** Throws `stopped` if the owner is closed. */
   assertOpen(): void
   track<T>(work: Promise<T>): Promise<T>
   /** Runs a call of the user. Errors: `stopped`, `cancelled`. */
@@ -32,11 +32,11 @@ export interface PendingCalls {
 }
 
 export interface LinkOptions {
-  /** Called again after it has failed. */
+  /** Returns the route to the brokers. After a failure, the next use of the link calls it again. */
   route(): Promise<BrokerRoute>
   /** Undefined: there is no schema registry. */
   readonly registry?: RegistryCall | undefined
-  /** The node or client. Undefined for a client of brokers. */
+  /** The node or client that owns the link, which transactions compare by identity. Undefined for a client of brokers. */
   readonly keys?: object | undefined
   readonly calls: PendingCalls
   readonly time: Time
@@ -54,7 +54,7 @@ export class KafkaLink {
   readonly entropy: Entropy
   readonly compression: RecordCompression
   readonly warn: LinkOptions['warn']
-  /** Add records through `publish`. */
+  /** Add records through `publish`, not directly, so that they keep the program alive. */
   readonly publisher: Publisher
   readonly held: HeldRecords = new HeldRecords()
   readonly schemas: RegistryClient
@@ -102,7 +102,10 @@ export class KafkaLink {
     return this.#client
   }
 
-  /** The client for one purpose. Responses keep their order, and a topic with a full backlog makes those for its records wait. */
+  /**
+   * Returns a client with its own connections for one purpose. Responses on a connection keep their order, so a topic with a full
+   * backlog would delay other requests.
+   */
   async fork(purpose: 'records' | 'transactions'): Promise<KafkaClient> {
     const shared = await this.client()
     if (this.#isEnded) throw closed()
@@ -111,7 +114,7 @@ export class KafkaLink {
     return forked
   }
 
-  /** `close` gives this commit as much time as the records that wait. */
+  /** Registers a pending commit. `close` waits for it as long as for unsent records. */
   beforeEnd<Result>(commit: Promise<Result>): Promise<Result> {
     this.#commits.add(commit)
     return commit.finally(() => this.#commits.delete(commit))

@@ -6,7 +6,7 @@ import { wellFormed } from './new-records.ts'
 
 const types = { avro: 'AVRO', protobuf: 'PROTOBUF', json: 'JSON' } as const
 
-/** Reads the option `schema`, which takes the place of `format`. Undefined: there is none. */
+/** Reads the option `schema`, which takes the place of `format`. Returns undefined without a schema. */
 export function readSchema(what: string, topic: string, options: unknown): CodecSettings | undefined {
   const { schema: given, format } = (options ?? {}) as { schema?: unknown; format?: unknown }
   if (given === undefined || given === false) return undefined
@@ -14,7 +14,7 @@ export function readSchema(what: string, topic: string, options: unknown): Codec
   return readSettings(`${what}: schema`, `${topic}-value`, given)
 }
 
-/** Reads the option `keySchema` of a topic. Undefined: there is none. */
+/** Reads the option `keySchema` of a topic. Returns undefined without a schema. */
 export function readKeySchema(topic: string, options: unknown): CodecSettings | undefined {
   const { keySchema = false } = (options ?? {}) as { keySchema?: unknown }
   return keySchema === false ? undefined : readSettings('topic: keySchema', `${topic}-key`, keySchema)
@@ -44,7 +44,7 @@ function readSettings(name: string, usualSubject: string, given: unknown): Codec
   return { subject, definition, version, message, isRegistering: register, isBigint: bigint }
 }
 
-/** A copy for a value that waits for its schema, because the caller may change it meanwhile. */
+/** Returns a deep copy of a value that has to wait for its schema, because the caller may change it meanwhile. */
 export function snapshot(value: unknown, walk: Walk = new Walk()): unknown {
   const inner = (key: string | number, part: unknown): unknown => {
     walk.enter(key)
@@ -60,7 +60,7 @@ export function snapshot(value: unknown, walk: Walk = new Walk()): unknown {
 
 function definitionText(given: unknown, name: string): string {
   if (typeof given !== 'object' || given === null) return text(given, name)
-  // The types of avsc have it.
+  // The type objects of the library avsc have a `toJSON`.
   return printJson(snapshot('toJSON' in given && typeof given.toJSON === 'function' ? given.toJSON() : given))
 }
 

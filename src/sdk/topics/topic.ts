@@ -72,7 +72,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
   readonly #schema: SchemaCodec | undefined
   readonly #keySchema: SchemaCodec | undefined
 
-  /** It does no I/O. Error `invalid-argument`. */
+  /** Does no I/O. Error `invalid-argument`. */
   constructor(link: KafkaLink, name: string, options?: TopicOptions<Value>) {
     this.link = link
     this.name = topicName(name, 'topic: the name')
@@ -96,12 +96,12 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
     this.delivery = { topic: name, codec: compressionCodec[compression], timeoutMs: deliveryTimeoutMs }
   }
 
-  /** A promise until the id of the schema is known. */
+  /** Returns the function that encodes values, or a promise of it while the id of the schema is unknown. */
   encoder(): Encode | Promise<Encode> {
     return this.#schema?.encoder() ?? (this.codec.encode as Encode)
   }
 
-  /** Headers that were copied from another record must not name the schema of a value that has its own id. */
+  /** Builds a record. With a schema, the value carries its id, so an id header copied from another record is removed. */
   recordOf(fields: RecordFields, value: OutgoingRecord['value']): OutgoingRecord {
     const record = recordOf(fields, value)
     if (this.#schema === undefined || fields.headers === undefined) return record
@@ -160,7 +160,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
           )
         } catch (error) {
           if (isQuorateError(error, 'topic-exists')) return false
-          // A second attempt finds the topic of the first one.
+          // `timeout` makes the client retry. If the first attempt has created the topic, the second finds it.
           throw isQuorateError(error, 'outcome-unknown') ? new QuorateError('timeout', error.message) : error
         }
       })
@@ -223,7 +223,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
     }
   }
 
-  /** Without its value. It shares no memory with the record. */
+  /** Converts a record to the input of a key transaction, without its value. The result shares no memory with the record. */
   #inputOf({ key, headers = [], partition, timestamp }: OutgoingRecord): RecordInput {
     const named = headers.map(({ key: name, value = emptyBytes }) => [name, copyBytes(value)])
     const input = {
@@ -240,7 +240,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
     return signal === undefined ? this.#add(record) : this.link.calls.run(signal, () => this.#add(record))
   }
 
-  /** `later` takes the place of the record's value. */
+  /** Queues a record behind those that wait for a schema. If `later` is given, it supplies the record's value. */
   #hold(
     given: OutgoingRecord,
     later: Promise<() => Uint8Array | string> | undefined,
@@ -248,7 +248,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
   ): Promise<Published> {
     const { calls, held, time } = this.link
     const record = copyOf(given, time.wallMs())
-    // It is awaited only when the record has its turn.
+    // `later` is awaited only after the earlier records, and must not count as an unhandled rejection until then.
     later?.catch(() => undefined)
     const add = (encode: Awaited<typeof later>): Promise<Published> =>
       this.#add({ ...record, value: encode?.() ?? record.value })
@@ -329,7 +329,7 @@ function factsOfPublished({ partition, offset }: Published): Record<string, stri
   return { 'destination.partition.id': String(partition), 'kafka.offset': offset }
 }
 
-/** Kafka's rule for names. */
+/** Checks the name of a topic by Kafka's rule. */
 export function topicName(given: unknown, name: string): string {
   if (typeof given !== 'string') throw invalid(`${name} must be a string, not ${describe(given)}`)
   if (/^[\w.-]{1,249}$/.test(given) && given !== '.' && given !== '..') return given

@@ -16,18 +16,18 @@ import { bytesOf, keylessFields, recordFields, recordOf, withContext } from './n
 import { snapshot } from './schema-options.ts'
 import { OpenTopic } from './topic.ts'
 
-/** The memory of the records of one transaction. */
+/** The limit for the memory of the records of one transaction. */
 const transactionBytesMax = 64 * 1024 * 1024
-/** Transactions without an id that commit at the same time. */
+/** The limit of generated transactional ids, and so of concurrent commits of transactions without the option `id`. */
 const ownIdsMax = 8
-/** Transactions that wait for their turn, and ids that a client remembers. */
+/** The limits for transactions that wait for their commit, and for the values of the option `id` that a client remembers. */
 const waitingMax = 1_000
 const namedIdsMax = 1_000
 
-/** A transaction has one span for each topic, by its name. */
+/** The spans of a transaction, one for each topic, by the name of the topic. */
 type Sendings = Map<string, Sending | undefined>
 
-/** The transactions of one id. */
+/** The queue of the transactions of one transactional id, which commit one after the other. */
 interface Line {
   readonly id: string
   readonly isShared: boolean
@@ -115,7 +115,7 @@ export class TopicTransactions {
     return line
   }
 
-  /** An id cannot be forgotten: the next transaction would take it back from a client that has fenced this one. */
+  /** Returns the queue of an id. None is evicted: a new producer would take the id back from a client that fenced this one. */
   #namedLine(id: string): Line {
     const line = this.#named.get(id) ?? newLine(id, true)
     if (!this.#named.has(id) && this.#named.size === namedIdsMax)
@@ -140,7 +140,7 @@ async function collect(
   const records: Transaction['records'][number][] = []
   let bytes = 0
   let isOpen = true
-  /** For the values that wait for the id of their schema. */
+  /** Steps that encode the values whose schema id was not known yet. */
   const completions: (() => Promise<void>)[] = []
   const count = (cost: number): void => {
     if (bytes + cost > transactionBytesMax)

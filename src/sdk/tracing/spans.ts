@@ -28,7 +28,7 @@ export function isTraced(): boolean {
   return findApi() !== undefined
 }
 
-/** Undefined if the program is not traced. */
+/** Starts the span of a send. Returns undefined if the program is not traced. */
 export function beginSend(destination: Destination, facts: Facts = {}): Sending | undefined {
   const api = findApi()
   if (api === undefined) return undefined
@@ -77,7 +77,7 @@ export function traceSend<Result>(
 interface Processing<Result> {
   readonly headers: Headers
   readonly facts: Facts
-  /** The span that is active belongs to the cause of this work. That is not so for the one in which a worker has started. */
+  /** Whether to link the active span, as a cause of this work. A worker's active span is only the one in which it started. */
   readonly linksActiveSpan?: boolean
   work(): Result | PromiseLike<Result>
   /** The failure that a result stands for, or undefined. */
