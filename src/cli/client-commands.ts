@@ -53,7 +53,7 @@ const texts = { type: 'string', multiple: true } as const
 const isSet = { type: 'boolean' } as const
 const schemaFlags = { schema: isSet, 'schema-registry': text }
 
-/** By command name. */
+/** The commands that use a Kafka client, by name. */
 const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['topic list', { flags: {}, run: topic.runList }],
   ['topic create', { flags: { partitions: text, replicas: text, config: texts }, run: topic.runCreate }],
@@ -108,7 +108,7 @@ const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ],
 ])
 
-/** These parse their own arguments. */
+/** The commands that parse their own arguments, by name. */
 const backupCommands: ReadonlyMap<string, (args: readonly string[]) => Promise<void>> = new Map([
   ['backup', runBackup],
   ['snapshot', runSnapshot],

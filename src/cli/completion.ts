@@ -4,13 +4,13 @@ import { QuorateError } from '../base/util/index.ts'
 interface Command {
   /** Subcommands, such as `create` for `topic`. */
   readonly words: readonly string[]
-  /** With their dashes. */
+  /** The flags of the command, with their dashes. */
   readonly flags: readonly string[]
 }
 
 /**
- * Returns a script that lets a shell complete commands and flags. They come from the help texts, which are given by the first
- * word of their commands; that of the server is under the empty word. Error: `flag-invalid` for another shell.
+ * Returns a script that lets a shell complete commands and flags. It reads them from `helpTexts`, whose key is the first word of
+ * a command, or '' for the server. Error: `flag-invalid` for another shell.
  */
 export function completionScript(shell: string | undefined, helpTexts: ReadonlyMap<string, string>): string {
   const commands = new Map([...helpTexts].map(([first, help]) => [first, commandOf(first, help)] as const))

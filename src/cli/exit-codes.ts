@@ -30,7 +30,7 @@ const dataCodes: readonly ErrorCode[] = [
   'format-unsupported',
   'handshake-refused',
 ]
-/** At a boot, an address or the answer for a name can come after the start of the node. */
+/** Errors that can pass by themselves: during a boot, the node may start before its address or DNS is available. */
 const lateAddressCodes: readonly string[] = ['EADDRNOTAVAIL', 'EAI_AGAIN', 'ENOTFOUND']
 
 export function exitCodeOf(error: unknown): ExitCode {

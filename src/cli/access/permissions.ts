@@ -2,7 +2,7 @@ import { shownText } from '../../base/terminal/index.ts'
 import { emptyBytes, equalBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { bytesJson } from '../shared/record-json.ts'
 
-/** As in etcd's API: an empty end means only `key`, and a zero byte means no end. */
+/** A range as in etcd's API: an empty `rangeEnd` means only `key`, and a zero byte means no end. */
 export interface KeyRange {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
@@ -17,7 +17,7 @@ interface RangeWords {
 
 const zero = Uint8Array.of(0)
 
-/** The same bytes as etcdctl sends, so that each tool can revoke what the other has granted. Error: `flag-invalid`. */
+/** Returns the range as etcdctl encodes it, so that each tool can revoke what the other has granted. Error: `flag-invalid`. */
 export function rangeOf({ key: text, end, isPrefix, isFromKey }: RangeWords): KeyRange {
   if ([end !== undefined, isPrefix, isFromKey].filter(Boolean).length > 1)
     throw new QuorateError('flag-invalid', 'give only one of END, --prefix and --from-key')

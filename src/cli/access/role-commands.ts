@@ -18,7 +18,7 @@ interface RolePermission extends KeyRange {
   readonly type: string | undefined
 }
 
-/** It may do everything, and needs no entry. */
+/** This role may do everything, even if it was never added. */
 export const rootRole = 'root'
 
 export const list: AccessCommand = (args) => {
@@ -94,7 +94,7 @@ export async function permissionsOf(call: AuthCall, role: string): Promise<reado
   return perm.map(({ permType, key, rangeEnd }) => ({ role, type: permissionTypes[permType], key, rangeEnd }))
 }
 
-/** `owner` has the other fields of the JSON object. */
+/** Prints permissions. With `--json`, the fields of `owner` are part of the object. */
 export function printPermissions(args: KeyArguments, owner: object, all: readonly RolePermission[]): void {
   if (args.isJson)
     printJson({
@@ -108,7 +108,7 @@ export function printPermissions(args: KeyArguments, owner: object, all: readonl
     )
 }
 
-/** The range follows the arguments `before`. */
+/** Reads the key range from the arguments. `before` names the arguments that precede it. */
 function rangeIn(args: KeyArguments, ...before: readonly string[]): KeyRange {
   const hasEnd = args.names.length > before.length + 1
   const [key = '', end] = args.exactly(...before, 'KEY', ...(hasEnd ? ['END'] : [])).slice(before.length)

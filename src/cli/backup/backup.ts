@@ -87,7 +87,7 @@ async function saveAtUrl(args: ClientArguments, url: string): Promise<Manifest> 
   return manifest
 }
 
-/** Other flags take a bare number for seconds. Here, that would remove backups of somebody who means days. */
+/** Reads `--retention`, which needs a unit. Taking a bare number for seconds would remove backups if the user means days. */
 function retentionMsOf(args: ClientArguments): number | undefined {
   const given = args.text('retention')
   if (given === undefined) return undefined
@@ -111,7 +111,7 @@ async function runList(args: ClientArguments, url: string): Promise<void> {
   }))
   const isEncrypted = index.keyId !== undefined
   const link = index.backups.at(-1)?.timeline
-  // The index alone must do for a list: the key may be elsewhere, and `status` reports damage.
+  // Errors in the timeline are ignored: a list must work without the key, and `status` reports damage.
   const readEnd = async () =>
     (isEncrypted ? await openBackupStore(url, keyFileOf(args)) : store).timeline.newest(link)
   const commit = link && (await readEnd().catch(() => undefined))
@@ -163,12 +163,12 @@ function runVerify(args: ClientArguments, place: string): Promise<void> {
   })
 }
 
-/** A check must fail for any damage, also if a restore gets around it. */
+/** Throws if the backup has any damage, even damage that a restore gets around. */
 function requireWhole({ detour }: CheckedBackup): void {
   if (detour !== undefined) throw new QuorateError('data-damaged', `${detour}, so a restore still works`)
 }
 
-/** Nor may it pass while the backup lacks the last writes of a group. */
+/** Throws if the backup has offline parts, which lack the last writes of their groups. */
 function requireOneTime({ parts: { older } }: Manifest): void {
   if (older !== undefined)
     throw new QuorateError(

@@ -17,7 +17,7 @@ import type { ClusterSource, CutPart, SavedCluster } from '../../server/backup/f
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { callMember, connectMember, endpointsOf } from '../shared/member-flags.ts'
 
-/** Errors: those of the client. */
+/** Finds a member that serves linearizable reads, and returns it as the source of a backup. Errors: those of the client. */
 export async function findCluster(args: ClientArguments): Promise<SavedCluster> {
   const beganMs = Date.now()
   const { address, cluster } = await findMember(args)
@@ -53,8 +53,8 @@ export function sourceOf(client: Pick<MemberClient, 'responses'>): Required<Clus
 }
 
 /**
- * Gives each part a new connection, because the last one may have been idle for long. The reads of partitions share that of the
- * topics: they must fail if it is lost, because the member compacts again then.
+ * Gives each part a new connection, because the last one may have been idle for long. Partitions are read on the connection that
+ * opened the topics: if that is lost, the member compacts again, so the reads must fail.
  */
 function connectingSource(connect: () => MemberClient): ClusterSource {
   let newest: MemberClient | undefined
@@ -80,7 +80,7 @@ function connectingSource(connect: () => MemberClient): ClusterSource {
   }
 }
 
-/** The topics can take longer than a token lasts. A read that has not begun is repeated with a new one. */
+/** Reads a partition. The token can expire during a long backup, so a read that has not begun is retried with a new one. */
 async function* readLoggedIn(
   client: MemberClient,
   range: Parameters<ClusterSource['read']>,

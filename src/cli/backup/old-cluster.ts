@@ -9,7 +9,7 @@ const ownName = /^(?:n[1-3]|d\d+)(?:\.log(?:\.old)?)?$/
 
 /**
  * Moves the data of a stopped `quorate cluster` into a new folder of its directory, which may be a mount point, and returns that
- * folder. Undefined if there is no such data. Nothing is deleted. Errors: `data-locked`, `flag-invalid`.
+ * folder. Returns undefined without such data. Nothing is deleted. Errors: `data-locked`, `flag-invalid`.
  */
 export async function setAside(directory: string, backup: string): Promise<string | undefined> {
   const names = existsSync(directory) ? (await readdir(directory)).filter((name) => ownName.test(name)) : []

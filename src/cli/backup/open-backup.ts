@@ -13,7 +13,7 @@ import { openBackupStore } from '../../server/backup/store/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { withScratch } from './scratch.ts'
 
-/** Errors: those of `checkBackup`, `fetchBackup` and `BackupStore`. */
+/** Checks or fetches the backup at `place`, and calls `use`. Errors: those of `checkBackup`, `fetchBackup`, `BackupStore`. */
 export async function withCheckedBackup(
   args: ClientArguments,
   place: string,
@@ -35,7 +35,7 @@ export function warn(...warnings: readonly (string | undefined)[]): void {
   for (const warning of warnings) if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
 }
 
-/** The flag has the variable that it has for a node. */
+/** Returns the path of the key file, from the flag or from the same environment variable as for a node. */
 export function keyFileOf(args: ClientArguments): string | undefined {
   return args.text('backup-key-file') ?? (process.env.QUORATE_BACKUP_KEY_FILE || undefined)
 }

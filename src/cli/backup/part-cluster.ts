@@ -10,7 +10,7 @@ import type { ClientArguments } from '../shared/client-arguments.ts'
 import { atFirstMember, connectMember, endpointsOf } from '../shared/member-flags.ts'
 import { warn } from './open-backup.ts'
 
-/** A new login or a pause helps. */
+/** Refusals that a new login or a pause cures. */
 const passingRefusal = /etcdserver: (?:invalid auth token|revision of auth store is old|too many requests)/
 
 /** The calls of a restore. They go to one endpoint, and after a failure to the next. */
@@ -21,7 +21,7 @@ export class ClusterCalls implements PartCluster {
   #place: number
   #member: MemberClient | undefined
 
-  /** Errors: those of the client. */
+  /** Connects to the cluster, and asks for the free space of its nodes. Errors: those of the client. */
   static async open(args: ClientArguments): Promise<ClusterCalls> {
     const { address, checkup } = await askCheckup(args)
     if (checkup === undefined)
@@ -58,7 +58,7 @@ export class ClusterCalls implements PartCluster {
   }
 }
 
-/** The checkup is undefined for a user who may not see it, and from etcd. */
+/** Returns the checkup of the first member that responds. It is undefined from etcd, and for a user who may not see it. */
 export function askCheckup(
   args: ClientArguments,
 ): Promise<{ address: string; checkup: Checkup | undefined }> {

@@ -7,7 +7,10 @@ import { isRedisUrl, redisAddresses } from '../shared/redis-address.ts'
 import { type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 import { askCheckup } from './part-cluster.ts'
 
-/** It connects once, so that a wrong address or login fails before the backup is read. Errors: those of `findRedis`. */
+/**
+ * Returns a function that connects to the target. It tries once, so that a wrong address or login fails before the backup is
+ * read. Errors: those of `findRedis`.
+ */
 export async function redisConnector(args: ClientArguments, database: RedisDatabase): Promise<ConnectRedis> {
   const served = await redisAddresses(args, 'the target')
   const isAsked = database === 'cluster' && !isRedisUrl(args.servers?.text ?? '')
@@ -37,7 +40,7 @@ export async function redisConnector(args: ClientArguments, database: RedisDatab
   }
 }
 
-/** The login and the files for TLS are those of the ordinary port, and a port without TLS gets no password that needs it. */
+/** Returns the Redis Cluster ports that match the ordinary port in their use of TLS. They get its login and TLS files. */
 async function shardedAddresses(
   args: ClientArguments,
   [served]: readonly RedisAddress[],

@@ -10,7 +10,7 @@ import { rootCredentials } from '../shared/passwords.ts'
 import { setAside } from './old-cluster.ts'
 
 const text = { type: 'string' } as const
-/** These have the meaning that they have for a node. */
+/** These flags mean the same as for a node. */
 const memberFlags = [
   'name',
   'data-dir',
@@ -26,7 +26,7 @@ export const restoreFlags: Flags = {
   'root-password-file': text,
 }
 
-/** The flags of a node, as they are on the command line. */
+/** Returns the given `memberFlags` and `further` flags as command-line arguments for a node. */
 export function memberArguments(args: ClientArguments, further: readonly string[] = []): readonly string[] {
   return [...memberFlags, ...further].flatMap((name) => {
     const value = args.text(name)
@@ -48,13 +48,13 @@ export async function restoreByFlags(
   })
   const member = `member "${config.name}" of the new cluster ${formatId(clusterId)}`
   const names = config.initialCluster.map(({ name }) => name)
-  // Different lists make different clusters, and each restore succeeds.
+  // Restores with different lists of voters all succeed but create different clusters, so the user has to compare the ids.
   const voters =
     names.length > 1 ? `its voters are ${names.join(', ')}: each must show this cluster id\n` : ''
   print(`restored revision ${revision} into ${config.dataDirectory}, for ${member}\n${voters}`)
 }
 
-/** After an interruption, two empty members would be a majority. So all directories are reserved before the first is filled. */
+/** Reserves all directories before the first is filled. After an interruption, two empty members would be a majority. */
 export async function reserveCluster(
   args: ClientArguments,
   { directory, backup }: { readonly directory: string; readonly backup: string },
@@ -63,7 +63,7 @@ export async function reserveCluster(
   const aside = args.has('replace') ? await setAside(directory, backup) : undefined
   if (aside !== undefined) print(`moved the old data to ${aside}\n`)
   try {
-    // They would start with the new cluster.
+    // Old data nodes are refused, because they would start with the new cluster.
     const [dataNode] = readDataNodes([`--data-dir=${directory}`], {}).dataNodes
     if (dataNode !== undefined)
       throw new QuorateError('flag-invalid', `${directory} has the data node ${dataNode.name}`)
@@ -74,7 +74,7 @@ export async function reserveCluster(
   }
 }
 
-/** Error `flag-invalid`. */
+/** Returns the value of `--bump-revision`, which needs `--mark-compacted`, or 0. Error `flag-invalid`. */
 function bumpRevisionOf(args: ClientArguments): number {
   const bumpRevision = args.count('bump-revision', 0) ?? 0
   if (bumpRevision > 0 === args.has('mark-compacted')) return bumpRevision

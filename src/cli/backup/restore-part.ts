@@ -38,7 +38,7 @@ import { withScratch } from './scratch.ts'
 
 /** The part that the flags name, with the connections to its target. */
 interface Wanted {
-  /** Completes "restore ...". */
+  /** The name of the part in the sentence "restore ...". */
   readonly title: string
   open(state: SavedState, scratch: string): Promise<{ part: SavedPart; restore: PartRestore }>
   close(): void
@@ -63,7 +63,7 @@ const kinds: Readonly<Record<string, Connect>> = {
   prefix: forKeys,
   'redis-db': forDatabase,
 }
-/** Without a terminal, the progress goes into a log. */
+/** The interval of progress lines if the output is no terminal. */
 const loggedProgressMs = 10_000
 
 export async function runRestorePart(args: ClientArguments, place: string): Promise<void> {
@@ -91,7 +91,7 @@ export async function runRestorePart(args: ClientArguments, place: string): Prom
   }).finally(() => wanted.close())
 }
 
-/** Errors: `flag-invalid`, those of the client. */
+/** Returns the part that the flags name, connected to its target. Errors: `flag-invalid`, those of the client. */
 function wantedBy(args: ClientArguments): Promise<Wanted> {
   const [given, other] = Object.entries(kinds).filter(([flag]) => args.text(flag) !== undefined)
   if (given === undefined || other !== undefined)

@@ -4,7 +4,7 @@ import type { ClientArguments } from '../shared/client-arguments.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-/** Runs `work` with a new private directory. It has secrets, so it is also removed when a signal ends the command. */
+/** Runs `work` with a new private directory. That holds secrets, so it is also removed when a signal ends the command. */
 export async function withScratch<Result>(
   args: ClientArguments,
   work: (directory: string) => Promise<Result>,

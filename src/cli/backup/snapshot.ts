@@ -48,7 +48,7 @@ export async function runSnapshot([verb = '', ...args]: readonly string[]): Prom
 async function runSave(args: ClientArguments): Promise<void> {
   const path = args.name('the file')
   const topics = args.text('topics')
-  // A member without a majority can be saved, too.
+  // If no member has a majority, the first endpoint is saved anyway.
   const address = await findEndpoint(args).catch((error: unknown) => {
     if (!isQuorateError(error)) throw error
     return endpointsOf(args)[0]
@@ -66,7 +66,7 @@ async function runSave(args: ClientArguments): Promise<void> {
         }))
         const saved =
           topics === undefined ? noTopics : await saveTopicDirectory(source, topics, { beginning, revision })
-        // etcd has no view of its members, and no data but keys.
+        // etcd has only keys, so it needs no notes about topics and Redis data. It is recognised by its lack of Members/View.
         const isEtcd = topics === undefined && (await viewOf(client).catch(() => 'unknown')) === undefined
         lines.push(
           `saved ${path}: revision ${revision}, ${totalSize} bytes`,

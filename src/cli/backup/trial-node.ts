@@ -1,6 +1,7 @@
 /**
  * The hidden command with which `quorate backup verify` starts a restored member and reads its data back. It is a process of its
- * own because the file with the client commands has no node. It listens nowhere, and without a Kafka listener sends no webhooks.
+ * own because the bundle of the client commands lacks the server. It listens nowhere, and without a Kafka listener sends no
+ * webhooks.
  */
 import { silentLogger } from '../../base/io/index.ts'
 import { finish } from '../../base/util/index.ts'
@@ -20,7 +21,7 @@ export async function runTrialNode([directory = '', revision = '']: readonly str
     { failed: endWithError },
     { ...createEnvironment(config), logger: silentLogger, ownsProcess: true },
   )
-  // Leases may have expired since the start.
+  // Count the keys at the saved revision: leases may have expired since the start.
   const keys = finish(
     server.core.range({ ...plainRange(everyKey), countOnly: true, revision: Number(revision) }),
   )

@@ -12,14 +12,14 @@ export interface TrialData {
 
 export const trialCommand = 'backup-trial-node'
 
-/** A lone member without listeners. It ignores the environment, which may be that of a real member. */
+/** Returns the config of a single member without listeners. It ignores the environment, which may be that of a real member. */
 export function trialConfigOf(directory: string): ServerConfig {
   const listeners = ['peer', 'kafka', 'redis', 'redis-sentinel'].map((name) => `--listen-${name}-urls=`)
   const config = configFromFlags(parseFlags(['--name=trial', `--data-dir=${directory}`, ...listeners], {}))
   return { ...config, clientAddresses: [], advertisedClientUrls: [], schemaRegistry: undefined }
 }
 
-/** How the restored data falls short of the saved. Redis keys expire, and a restore appends markers to partitions. */
+/** Describes what the restored data lacks, if anything. Redis keys expire and are not compared; markers may extend partitions. */
 export function shortfallOf(saved: Omit<TrialData, 'redisKeyCount'>, found: TrialData): string | undefined {
   if (found.keyCount !== saved.keyCount) return `has ${found.keyCount} keys instead of ${saved.keyCount}`
   if (found.queueCount < saved.queueCount)

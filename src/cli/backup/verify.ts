@@ -7,7 +7,7 @@ import { restoreByFlags } from './restore-flags.ts'
 import { withScratch } from './scratch.ts'
 import { shortfallOf, type TrialData, trialCommand, trialConfigOf } from './trial.ts'
 
-/** Restores into a scratch directory, and reads everything from a node there. Errors: `data-damaged`, `stopped`, of a restore. */
+/** Restores into a scratch directory, and reads all data from a node there. Errors: `data-damaged`, `stopped`, a restore's. */
 export async function verifyBackup(args: ClientArguments, backup: CheckedBackup): Promise<TrialData> {
   const { keyCount, revision, jobs } = backup.manifest.parts.keys
   const found = await withScratch(args, async (directory) => {
@@ -30,7 +30,7 @@ async function readBack(directory: string, revision: number): Promise<TrialData>
     found = data
     kill()
   })
-  // Before its directory is removed.
+  // Prepended, so that the child is killed before `withScratch` removes its directory.
   process.prependListener('exit', kill)
   const [code, signal] = await once(child, 'exit').finally(() => process.off('exit', kill))
   if (found !== undefined) return found

@@ -70,7 +70,7 @@ async function runAdd(args: ClientArguments, path: string): Promise<void> {
   const given = contextOf(args)
   const password = args.has('save-password') ? await askForPassword(given.user ?? name) : undefined
   const saved = readContexts(path)
-  // A new file each time: the old context must not get the new password, if the next write fails.
+  // Each password gets a new file, so that the old context keeps its old password if saving the contexts fails.
   const file = join(passwordDirectory(path), randomUUID())
   if (password !== undefined) await writePrivately(file, `${password}\n`)
   const context = password === undefined ? given : { ...given, 'password-file': file }
@@ -128,7 +128,7 @@ function runList(args: ClientArguments, path: string): void {
       ]),
     )
   warnOfVariables()
-  // After a change by hand, the current one may not exist.
+  // This throws if the current context does not exist, which can happen after the file was edited by hand.
   contextNamed({ current, byName }, current ?? defaultContext)
 }
 
@@ -142,7 +142,7 @@ async function runRemove(args: ClientArguments, path: string): Promise<void> {
   printLine(`removed context ${name}${wasCurrent ? '; commands now go to this machine' : ''}`)
 }
 
-/** Also deletes the saved passwords that no context has any more. Files of the user stay. */
+/** Writes the contexts, and deletes the saved passwords that none of them uses. Password files of the user stay. */
 async function save(path: string, before: Contexts, after: Contexts): Promise<void> {
   await writePrivately(path, contextsText(after))
   const filesOf = ({ byName }: Contexts): string[] =>
@@ -157,7 +157,7 @@ function passwordDirectory(path: string): string {
   return join(dirname(path), 'saved-passwords')
 }
 
-/** No other user can read the file at any time, and no reader sees a part of it. */
+/** Writes a file atomically, so that no reader sees a part of it. No other user can read it at any time. */
 async function writePrivately(path: string, text: string): Promise<void> {
   const next = `${path}.${randomUUID()}`
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })

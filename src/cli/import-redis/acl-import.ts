@@ -10,7 +10,7 @@ import { findRedis } from '../shared/redis-address.ts'
 import type { RedisConnection } from '../shared/redis-connection.ts'
 
 const fileBytesMax = 16 * 1024 * 1024
-/** The first user of a file with another extension must begin within so many bytes. */
+/** A file without the extension .acl counts as an ACL file if its first user begins within this many bytes. */
 const headBytes = 4_096
 
 export async function isAclFile(path: string): Promise<boolean> {

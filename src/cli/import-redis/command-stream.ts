@@ -5,14 +5,14 @@ import type { Replica } from './replica.ts'
 import type { Spool } from './spool.ts'
 import type { Target } from './target.ts'
 
-/** With less in the spool, the target has caught up. */
+/** The target has caught up when the spool holds fewer bytes than this. */
 const caughtUpBytes = 64 * 1024
 const instructions = `The target has caught up, and changes are copied as they happen.
 Until the import ends, the source decides when keys expire, and TTLs at the target read far too long.
 To move: stop all writers of the source, press Ctrl-C, wait for the end, and start them with the addresses of the target.
 `
 
-/** Receives the commands of the source from its construction on, and copies them when the file is done. */
+/** Spools the commands of the source from its construction on. `copy` passes them on once the RDB file is copied. */
 export class CommandStream {
   readonly #replica: Replica
   readonly #spool: Spool
@@ -47,7 +47,7 @@ export class CommandStream {
         replica.acknowledge()
         if (this.#goal !== undefined && follower.offset >= this.#goal.offset) return this.#goal.result
         const bytes = this.#spool.take()
-        // What has arrived is right, even if no more can come.
+        // A failure is thrown only once the spool is empty: the commands that have arrived are still valid.
         if (bytes.length === 0 && this.#failure !== undefined) throw this.#failure
         if (bytes.length === 0 && this.#goal?.offset === Number.POSITIVE_INFINITY) return this.#goal.result
         if (!hasCaughtUp && bytes.length < caughtUpBytes) {

@@ -11,9 +11,9 @@ type Key = Extract<FileItem, { kind: 'key' }>
 export interface FileCopyOptions {
   readonly target: Target
   readonly survey: Survey
-  /** The target can have a key of the same name. */
+  /** True if the target may already have a key of the same name, which is then deleted first. */
   readonly replaces: boolean
-  /** Undefined for a file that no commands follow. Then what has expired is left out. */
+  /** Undefined if no command stream follows the file. Expired keys and fields are then left out. */
   readonly heldTtls: HeldTtls | undefined
 }
 
@@ -37,12 +37,12 @@ export class FileCopy implements Visitor {
   expiredCount = 0
   libraryCount = 0
   readonly #options: FileCopyOptions
-  /** Undefined while the parts of an expired key are skipped. */
+  /** The key that is being copied. Undefined while the parts of an expired key are skipped. */
   #key: Key | undefined
   #keyNumber = 0
   #piece: string[] = []
   #pieceBytes = 0
-  /** The TTLs of the fields in the piece. */
+  /** The commands that set the TTLs of the fields in `#piece`. */
   #afterPiece: Command[] = []
 
   constructor(options: FileCopyOptions) {

@@ -9,7 +9,7 @@ export interface FollowerOptions {
   readonly target: Target
   readonly abilities: Abilities
   readonly heldTtls: HeldTtls
-  /** The target has keys that are not the source's. */
+  /** True if the target also has keys that are not from the source. */
   readonly isMerging: boolean
   /** The offset and the selected database after the file. */
   readonly offset: number
@@ -22,7 +22,7 @@ const transactionBytesMax = 8 * 1024 * 1024
 
 /** Passes the command stream of the source on to the target. */
 export class Follower {
-  /** The end of the last command that was passed on, outside of a transaction. */
+  /** The replication offset after the last command that was passed on. It does not advance inside a transaction. */
   offset: number
   commandCount = 0
   readonly #options: FollowerOptions
@@ -30,7 +30,7 @@ export class Follower {
   #pushedOffset: number
   #database: number
   #isInTransaction = false
-  /** The commands since MULTI, unless they are too many. */
+  /** The commands since MULTI. Undefined outside a transaction, and once one exceeds `transactionBytesMax`. */
   #queued: (readonly [database: number, command: Command])[] | undefined
 
   constructor(options: FollowerOptions) {
@@ -87,7 +87,10 @@ export class Follower {
     else this.#queued.push([database, command])
   }
 
-  /** A transaction in an always-writable database could be refused for its keys, and would not be isolated anyway. */
+  /**
+   * Sends the queue, with MULTI and EXEC if it is whole. Not in an always-writable database, which could refuse such a
+   * transaction for its keys, and would not isolate it anyway.
+   */
   #sendQueued(isWhole: boolean): void {
     const { target, abilities } = this.#options
     const queued = this.#queued ?? []

@@ -1,6 +1,6 @@
 /**
  * A replica must not expire keys itself: a command that is still on its way may extend the TTL, or read the key. The source sends
- * a DEL when it is time. So the import adds a constant to each expiry while it follows, and subtracts it at the end.
+ * a DEL when it is time. So the import *holds* each expiry while it follows, by adding a constant, and subtracts that at the end.
  */
 import type { Answer, Command } from '../shared/redis-connection.ts'
 import { databaseCount, type Target } from './target.ts'
@@ -15,14 +15,14 @@ type Page = readonly [cursor: string, items: readonly string[]]
 export class HeldTtls {
   readonly #held = new Set<'key' | 'field'>()
 
-  /** For TTLs that an earlier import has left. */
+  /** Returns an instance that releases the TTLs which an earlier import has left held. */
   static ofEarlierImport(): HeldTtls {
     const ttls = new HeldTtls()
     ttls.#held.add('key').add('field')
     return ttls
   }
 
-  /** The expiry to write. One that is centuries away needs no holding, but must not look held. */
+  /** Returns the shifted expiry to write. One that is centuries away is not shifted, but is moved out of the held range. */
   hold(expiresAt: bigint, of: 'key' | 'field'): bigint {
     if (expiresAt >= heldEnd - shift)
       return expiresAt >= shift && expiresAt < heldEnd ? shift - 1n : expiresAt
@@ -30,7 +30,7 @@ export class HeldTtls {
     return shift + (expiresAt > 0n ? expiresAt : 1n)
   }
 
-  /** Gives each key and field its own expiry. It can be repeated. */
+  /** Restores the real expiry of each key and field. It is idempotent. */
   async release(target: Target, hasFieldTtlsInZero: boolean): Promise<void> {
     for (let database = 0; database < databaseCount; database++) {
       if (this.#held.has('field') && (database > 0 || hasFieldTtlsInZero))
@@ -88,7 +88,7 @@ async function releaseFields(target: Target, database: number, keys: readonly st
   }
 }
 
-/** The names whose time is held, with their own. */
+/** Yields each name whose expiry is held, with its real expiry. */
 function* released(names: readonly string[], times: readonly Answer[]): Iterable<readonly [string, string]> {
   for (const [at, name] of names.entries()) {
     const answer = times[at] as number | { readonly digits: string }

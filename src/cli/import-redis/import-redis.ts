@@ -144,7 +144,7 @@ async function follow(job: Import, source: RedisAddress, targetAddress: RedisAdd
   }
 }
 
-/** On a connection of its own, because the other one may have failed. */
+/** Restores the TTLs on a new connection, because that of the import may have failed. */
 async function endHolding(
   ttls: HeldTtls,
   { target, abilities }: Import,
@@ -168,7 +168,7 @@ async function restoreTtls(ttls: HeldTtls, address: RedisAddress, abilities: Abi
   say('The TTLs are those of the source.')
 }
 
-/** Also after a second Ctrl-C. */
+/** Runs on `exit`, so that the user also sees it after a second Ctrl-C. */
 function warnOfHeldTtls(): void {
   printMessage('TTLs at the target may still be too long: run "quorate import --restore-ttls".\n')
 }

@@ -12,7 +12,7 @@ export interface Visitor {
   pause?(): Promise<void> | undefined
 }
 
-/** An open RDB file. A Redis that saves again replaces its name, and leaves these bytes alone. */
+/** An open RDB file. Both passes see the same bytes: a Redis that saves again renames a new file over the path. */
 export class RdbFile {
   readonly name: string
   readonly #handle: FileHandle
@@ -25,7 +25,7 @@ export class RdbFile {
     this.#size = size
   }
 
-  /** How far `read` is. */
+  /** The progress of `read`. */
   get percent(): number {
     return Math.floor((100 * this.#position) / Math.max(1, this.#size))
   }

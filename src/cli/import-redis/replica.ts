@@ -18,7 +18,7 @@ const retryMs = 250
 const markSize = 40
 
 export class Replica {
-  /** The bytes of the file so far. */
+  /** The number of bytes of the RDB file that have arrived. */
   fileBytes = 0
   /** The offset of the last byte in the spool. */
   receivedOffset = 0
@@ -115,7 +115,7 @@ export class Replica {
     return new Uint8Array()
   }
 
-  /** Copying everything again is the user's decision: a source that has restarted may be empty. */
+  /** Resumes the stream. A full resync is refused and left to the user, because a source that has restarted may be empty. */
   async #continue(): Promise<void> {
     const [, answer] = await this.#synchronize(this.receivedOffset + 1)
     if (answer.startsWith('+FULLRESYNC')) {
@@ -135,7 +135,7 @@ export class Replica {
     const connection = await RedisConnection.open(this.#address)
     this.#connection = connection
     if (this.#isClosed) connection.close()
-    // Errors do not matter: Redis knows no version, and Valkey 9 needs one to send the TTLs of fields.
+    // Error replies are ignored: Redis lacks `REPLCONF version`, and Valkey 9 needs it to send the TTLs of fields.
     await connection.call('REPLCONF', 'capa', 'eof', 'capa', 'psync2')
     await connection.call('REPLCONF', 'version', '9.0.0')
     connection.send([['PSYNC', this.#id, `${offset}`]])

@@ -20,7 +20,7 @@ const unitsOfCommands: Readonly<Record<string, string>> = {
   PEXPIREAT: 'PXAT',
 }
 
-/** Redis sends only commands that have changed something, so their conditions are met and can go. */
+/** Returns the commands for the target. Conditions such as NX are dropped: Redis replicates only commands that met them. */
 export function translate(command: Command, ttls: HeldTtls, nowMs: number): readonly Command[] {
   const [first = '', key = '', value = ''] = command
   const name = first.toUpperCase()
@@ -28,7 +28,7 @@ export function translate(command: Command, ttls: HeldTtls, nowMs: number): read
     const [scale, isRelative] = units[unit.toUpperCase()] as readonly [bigint, boolean]
     return `${ttls.hold(BigInt(time) * scale + BigInt(isRelative ? nowMs : 0), of)}`
   }
-  /** Only the expiry among the options of a write. */
+  /** Returns the expiry among the options of a write, as a held PXAT or as KEEPTTL, and drops all other options. */
   const expiryIn = (options: Command, of: 'key' | 'field' = 'key'): Command => {
     for (let at = 0; at < options.length; at++) {
       const option = (options[at] as string).toUpperCase()
@@ -93,7 +93,7 @@ const setFieldKeepingTtl = `local at = redis.call('HPEXPIRETIME', KEYS[1], 'FIEL
 redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
 if at > 0 then redis.call('HPEXPIREAT', KEYS[1], string.format('%.0f', at), 'FIELDS', 1, ARGV[1]) end`
 
-/** XADD and XTRIM. Only a replica accepts an idempotent id together with the id of its entry. */
+/** Translates XADD and XTRIM. Only a replica accepts an idempotent id together with an entry id, so such an XADD is split. */
 function changeStream(command: Command): readonly Command[] {
   const [name = '', key = ''] = command
   const { trim, idempotency, entry } = readStreamOptions(command)
@@ -109,7 +109,10 @@ function changeStream(command: Command): readonly Command[] {
   return trim.some((option) => /^(MAXLEN|MINID)$/.test(option)) ? [...added, ['XTRIM', key, ...trim]] : added
 }
 
-/** Redis makes an approximate trim exact and leaves its LIMIT, which only a replica accepts. KEEPREF is the default. */
+/**
+ * Parses the options of XADD or XTRIM. It drops the default KEEPREF, and the LIMIT that Redis leaves in a trim which it has made
+ * exact: only a replica accepts that.
+ */
 function readStreamOptions(command: Command): {
   trim: Command
   idempotency: Command | undefined

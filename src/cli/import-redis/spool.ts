@@ -50,7 +50,7 @@ export class Spool {
     this.#size += bytes.length
   }
 
-  /** The oldest bytes, or none. */
+  /** Removes and returns the oldest bytes. The result is empty if the spool is. */
   take(): Uint8Array {
     const bytes = Buffer.allocUnsafe(Math.min(this.#size, takenBytesMax, capacity - this.#first))
     const count = readSync(this.#file.fd, bytes, 0, bytes.length, this.#first)

@@ -14,7 +14,7 @@ export class Survey implements Visitor {
   /** The selected database of the commands that follow the file. Only a source that is a replica itself needs it. */
   streamDatabase = 0
   readonly #abilities: Abilities
-  /** By the number of the key in the file. */
+  /** The payloads for `emptyStream`, by the number of the key in the file. */
   readonly #emptyStreams = new Map<number, string>()
   #groups: Group[] = []
   #deduplication: Deduplication | undefined
@@ -27,8 +27,8 @@ export class Survey implements Visitor {
   }
 
   /**
-   * A payload for RESTORE with the groups and idempotent ids of a stream, and no entries. Commands could not add those of a
-   * deleted entry, and the file has them last.
+   * A payload for RESTORE with the groups and idempotent ids of a stream, and no entries. Commands could not add them for deleted
+   * entries, and the file has them only after the entries.
    */
   emptyStream(keyNumber: number): string {
     return this.#emptyStreams.get(keyNumber) ?? payloadWith([], undefined)
@@ -80,7 +80,7 @@ export class Survey implements Visitor {
     }
   }
 
-  /** Call it after the last item. */
+  /** Completes the current key. Call it after the last item. */
   end(): void {
     if (this.#groups.length === 0 && this.#deduplication === undefined) return
     const payload = payloadWith(this.#groups, this.#deduplication)

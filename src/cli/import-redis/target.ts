@@ -3,7 +3,7 @@ import { shownText } from '../shared/key-arguments.ts'
 import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 
 export const databaseCount = 16
-/** A batch is sent when it has so many bytes. At most two are on their way. */
+/** A batch is sent when it has this many bytes. At most two batches are in flight. */
 const batchBytesMax = 256 * 1024
 const argumentBytes = 16
 /** A key for requests that must change nothing. */
@@ -11,9 +11,9 @@ const probeKey = 'quorate-import:\0:missing'
 
 /** What the target can take. */
 export interface Abilities {
-  /** Database 0 is not consistent. */
+  /** True if database 0 is always-writable. */
   readonly isAlwaysWritable: boolean
-  /** Database 0 takes lists and streams. */
+  /** True if database 0 takes lists and streams. */
   readonly hasLists: boolean
 }
 
@@ -63,7 +63,7 @@ export class Target {
     await this.flush()
   }
 
-  /** The answers to commands that change nothing. */
+  /** Runs read-only commands after all queued ones, and returns their replies. */
   async ask(database: number, commands: readonly Command[]): Promise<readonly Answer[]> {
     await this.drain()
     for (const command of commands) this.add(database, command)
@@ -80,7 +80,7 @@ export class Target {
     return count
   }
 
-  /** It asks by commands that change nothing. Call it first. */
+  /** Probes what the target supports, with commands that change nothing. Call it before any other method. */
   async abilities(): Promise<Abilities> {
     this.#connection.send([['MULTI'], ['SELECT', '1'], ['DISCARD'], ['LPOP', probeKey]])
     const [, select, , pop] = await this.#connection.answers(4)

@@ -12,9 +12,9 @@ import {
 import type { MemberClient } from '../../sdk/client/index.ts'
 import type { ImportSource } from './source.ts'
 
-/** Its permissions are fixed, and it needs no entry. */
+/** The permissions of this role are fixed, so it is not copied. */
 const rootRole = 'root'
-/** Names in one line of output. */
+/** The most names that one line of output lists. */
 const namesMax = 10
 
 /**
@@ -24,7 +24,7 @@ export async function copyAccess(source: ImportSource, target: MemberClient): Pr
   try {
     return await copyUsersAndRoles(source, target)
   } catch (error) {
-    // Other users than root may copy keys, too.
+    // A user other than root may still copy the keys, so a refusal is only a note.
     const isRefused =
       isQuorateError(error, 'invalid-argument') && /permission denied|user name is empty/.test(error.message)
     if (!isRefused) throw error
@@ -35,7 +35,7 @@ export async function copyAccess(source: ImportSource, target: MemberClient): Pr
 async function copyUsersAndRoles(source: ImportSource, target: MemberClient): Promise<readonly string[]> {
   const { users: all, roles } = await source.access()
   if (all.length + roles.length === 0) return []
-  // Without its rules, a user could do all that its roles allow.
+  // Users with Redis ACL rules are skipped: copied without the rules, they could do all that their roles allow.
   const users = all.filter(({ hasRedisRules }) => hasRedisRules !== true)
   const skipped = all.filter(({ hasRedisRules }) => hasRedisRules).map(({ name }) => name)
   const call = (name: string, request: Uint8Array): Promise<Uint8Array> =>

@@ -25,7 +25,7 @@ export class BackupSource implements ImportSource {
   }
 
   async *changes(): AsyncGenerator<WatchResponse, void, void> {
-    // A file has none.
+    // A file has no later changes.
   }
 
   async leaseSeconds(id: LeaseId): Promise<number> {

@@ -74,7 +74,7 @@ export async function runImport(values: readonly string[]): Promise<void> {
   })
 }
 
-/** `copyKeys` returns when everything is copied. */
+/** Copies users and roles, and then runs `copyKeys`, which returns when all keys are copied. */
 async function copyFrom(
   source: ImportSource,
   args: ClientArguments,
@@ -85,7 +85,7 @@ async function copyFrom(
   let isStopping = false
   onStop(() => {
     isStopping = true
-    // Writers of a running source have stopped, so its last changes are copied first.
+    // Ctrl-C means that the writers of a running source have stopped, so its last changes are still copied.
     if (source instanceof RunningSource) copy.stop()
     else target.close()
   })

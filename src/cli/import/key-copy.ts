@@ -31,7 +31,7 @@ export class KeyCopy {
   writtenKeys = 0
   /** Everything up to this revision of the source is in the target. */
   revision = 0
-  /** `follow` has ended because of `stop`. */
+  /** True once `follow` has ended because of `stop`. */
   isFinished = false
   readonly #source: ImportSource
   readonly #target: MemberClient
@@ -45,7 +45,7 @@ export class KeyCopy {
     this.#leases = new LeaseCopy(source, target)
   }
 
-  /** Error `flag-invalid`: the target has keys, which a copy would delete. */
+  /** Throws `flag-invalid` if the target has keys, which a copy would delete. */
   async requireEmptyTarget(): Promise<void> {
     if (!(await hasKeys(this.#target))) return
     const text =
@@ -125,7 +125,7 @@ export class KeyCopy {
     this.#source.revision().then(
       (revision) => {
         this.#lastRevision = revision
-        // No further response may arrive to wake `follow`.
+        // Closing the source wakes `follow`, which may otherwise wait for a response that never comes.
         if (this.#isOver()) this.#source.close()
       },
       () => this.#source.close(),

@@ -41,7 +41,7 @@ export async function runSchemaImport(args: ClientArguments): Promise<void> {
     print(`The registry has the mode ${mode}, like the source. Set READWRITE to take new schemas.\n`)
 }
 
-/** The texts have names and messages from another server. */
+/** Formats texts as indented lines. Control characters are escaped, because the texts come from another server. */
 function linesOf(texts: readonly string[]): string {
   const more = texts.length > shownMax ? [`and ${texts.length - shownMax} more`] : []
   return [...texts.slice(0, shownMax), ...more].map((text) => `  ${shownText(utf8Encode(text))}\n`).join('')

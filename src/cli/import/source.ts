@@ -75,7 +75,7 @@ export class RunningSource implements ImportSource {
     return ttl <= 0 ? 0 : grantedTtl
   }
 
-  /** The API has no hashes of passwords, and does not say which users have none. */
+  /** Reads users and roles. The API shows no password hashes, and does not say which users have no password. */
   async access(): Promise<ImportedAccess> {
     const call = (name: string, request = emptyBytes): Promise<Uint8Array> =>
       this.#client.call(`/etcdserverpb.Auth/${name}`, request)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 
 const headBytes = 1024
-/** By the first bytes, in hex. */
+/** Compression formats by their magic bytes, in hex. */
 const compressions: Readonly<Record<string, string>> = {
   '1f8b': 'gzip',
   '28b52ffd': 'zstd',
@@ -15,14 +15,14 @@ const compressions: Readonly<Record<string, string>> = {
 const viaRedis = 'start Redis with it, and import from that Redis'
 const suitable = 'a snapshot of etcd or an RDB file of Redis'
 
-/** What is wrong with an existing path that is no RDB file. Undefined if it may have data of etcd. */
+/** Returns why an existing path that is no RDB file cannot be imported, or undefined if it may have data of etcd. */
 export async function whyUnsuitable(path: string): Promise<string | undefined> {
   if (statSync(path).isDirectory()) return whyUnsuitableDirectory(path)
   const head = await buffer(createReadStream(path, { end: headBytes - 1 }))
   const [, compression] =
     Object.entries(compressions).find(([magic]) => head.toString('hex').startsWith(magic)) ?? []
   if (compression !== undefined) return `it is compressed with ${compression}: unpack it to get ${suitable}`
-  // Such a file has commands, or is the manifest that lists the files with them.
+  // An append-only file begins with a command or a timestamp, and its manifest with a list of files.
   if (/^(\*\d+\r\n\$|#TS:\d|file .* seq \d)/.test(head.toString('latin1')))
     return `it is an append-only file of Redis: ${viaRedis}`
   // A database of etcd begins with zeros.

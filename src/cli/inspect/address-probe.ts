@@ -36,7 +36,7 @@ const greetings: Readonly<Record<Advertised['protocol'], Greeting>> = {
   },
 }
 
-/** Resolves with the reason why clients fail at this address. Undefined: it works. */
+/** Resolves with the reason why clients fail at this address, or with undefined if it works. */
 export async function probeAddress(
   { protocol, host, port, isSecure }: Advertised,
   tls: ClientTlsOptions | undefined,

@@ -15,12 +15,12 @@ import { atFirstMember, endpointOf } from '../shared/member-flags.ts'
 import { printJson, printLine } from '../shared/output.ts'
 import { probeAddress } from './address-probe.ts'
 
-/** Connections that are open at a time. */
+/** The limit of concurrent probes. */
 const attemptsMax = 64
 
 /** The output of --json. */
 interface Report {
-  /** There is no error and no warning. */
+  /** True if there is no error and no warning. */
   readonly isHealthy: boolean
   readonly nodeCount: number
   readonly checkedNodes: readonly string[]
@@ -37,7 +37,7 @@ export async function runDoctor(args: KeyArguments): Promise<void> {
   if (!report.isHealthy) process.exitCode = exitCode.failed
 }
 
-/** Errors: those of a call to a member. */
+/** Asks the cluster for its checkup, and probes its addresses. Errors: those of a call to a member. */
 export async function diagnose(args: KeyArguments): Promise<Report> {
   const { checkup, address } = await askCluster(args)
   const { findings: wrong, attempts } = planAddresses(

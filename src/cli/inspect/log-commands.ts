@@ -37,7 +37,7 @@ export async function runLog(args: KeyArguments): Promise<void> {
   let next = from ?? 0
   let left = count ?? all
   let end: number | undefined
-  // Without an index, a response has the last entries, but fewer than wanted.
+  // Without a first index, a response has only the last `entriesPerCall` entries, so a larger count needs that index.
   if (from === undefined && left > entriesPerCall) {
     const last = await member.read({ first: 0, limit: 1, values: false, wait: false })
     if (last === undefined) return

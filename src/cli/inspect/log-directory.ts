@@ -16,7 +16,7 @@ import type { LogPrinter } from './log-printer.ts'
 const stepBytes = 1024 * 1024
 
 export interface LogPlace {
-  /** Undefined: the last entries. */
+  /** The first index to print. Undefined prints the last entries. */
   readonly from: number | undefined
   readonly count: number
 }
@@ -32,7 +32,7 @@ export async function printLogOf(
   printer: LogPrinter,
 ): Promise<void> {
   const disk = createNodeDisk()
-  // A lock would create a file in a directory that may be something else.
+  // Check before locking: the lock would create a file in a directory that may be something else.
   if (!(await isMemberDirectory(disk, directory)))
     throw new QuorateError('file-not-found', `${directory} is no data directory of a member`)
   const isRedis = args.has('redis')

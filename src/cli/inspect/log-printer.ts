@@ -58,7 +58,7 @@ export class LogPrinter {
   }
 }
 
-/** The widths hold for most entries. A wider text moves only its own line. */
+/** Prints one row. The column widths fit most entries, and a wider cell shifts only its own row. */
 function printLine(cells: readonly string[]): void {
   const [index = '', term = '', time = '', kind = '', size = '', state = '', subject = ''] = cells
   const numbers = `${index.padStart(7)}  ${term.padStart(4)}  ${time.padEnd(20)}`

@@ -1,4 +1,4 @@
-/** Explains what a cluster refuses during an upgrade. The command does that, because the member that refuses may be old. */
+/** Explains what a cluster refuses during an upgrade. The command adds the advice, because the refusing member may be old. */
 import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { nodeAddressesOf } from '../../sdk/client/index.ts'
 import { ownBuild } from '../../server/main/index.ts'
@@ -9,11 +9,11 @@ import { viewOf } from './status.ts'
 interface MemberRelease {
   readonly id: string
   readonly name: string
-  /** Undefined if it runs the build of this command, or has not told. */
+  /** The member's build. Undefined if it is that of this command, or is unknown. */
   readonly otherBuild: string | undefined
 }
 
-/** If an upgrade may cure the error, the result names the members that need one. */
+/** Returns the error. If an upgrade may cure it, its message also names the members that run another build. */
 export async function withUpgradeAdvice(args: ClientArguments, error: unknown): Promise<unknown> {
   if (!isQuorateError(error)) return error
   if (error.code !== 'unimplemented' && !error.message.includes('etcdserver: not capable')) return error
@@ -23,7 +23,7 @@ export async function withUpgradeAdvice(args: ClientArguments, error: unknown): 
   return new QuorateError(error.code, `${error.message}. ${advice}`, { cause: error })
 }
 
-/** The names of members, each with its release if that is another one. An unknown id stays. */
+/** Returns the names of members, each with its build if that differs from this command's. An unknown id is returned as it is. */
 export async function describeMembers(args: ClientArguments, ids: readonly string[]): Promise<string[]> {
   const members = ids.length === 0 ? [] : await releasesOf(args)
   return ids.map((id) =>
@@ -35,7 +35,7 @@ function textOf({ name, otherBuild }: MemberRelease): string {
   return otherBuild === undefined ? name : `${name} (runs ${otherBuild})`
 }
 
-/** Empty if the cluster does not tell them. */
+/** Returns the release of each member, or an empty list if the cluster does not report them. */
 async function releasesOf(args: ClientArguments): Promise<readonly MemberRelease[]> {
   const own = ownBuild()
   try {

@@ -16,7 +16,7 @@ interface Report {
   readonly name: string
   readonly role: string | undefined
   readonly status?: StatusResponse
-  /** From the node itself, or else the last that another one has heard. Undefined for etcd. */
+  /** What the node advertises, from itself or else as another node has last heard it. Undefined for etcd. */
   readonly told: NodeAddresses | undefined
   readonly problems: readonly string[]
 }
@@ -61,7 +61,7 @@ export async function runStatus(args: KeyArguments): Promise<void> {
     throw new QuorateError('connection-lost', `${silent} of ${members.length} members did not answer`)
 }
 
-/** Undefined if the member runs etcd. */
+/** Returns the member's view of all nodes, or undefined if it runs etcd. */
 export async function viewOf(client: MemberClient): Promise<MembersViewResponse | undefined> {
   try {
     return decodeMembersViewResponse(await client.call('/quorate.Members/View', emptyBytes))
@@ -105,7 +105,7 @@ function processProblemsOf(told: NodeAddresses | undefined): string[] {
   return told?.processesDown.map((name) => `the process ${name} is not up`) ?? []
 }
 
-/** `version` is that of etcd's API. */
+/** Returns a report for `--json`. Its field `version` is the version of etcd's API. */
 function jsonOf({ id, name, role, status, told, problems }: Report): object {
   return {
     id: hexId(id),

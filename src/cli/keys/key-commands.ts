@@ -7,7 +7,7 @@ import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
 
-/** Keys that one call reads. */
+/** The number of keys that one call reads. */
 const pageKeys = 1_000
 
 /** Prints one value, or the pairs with a prefix. */
@@ -55,7 +55,7 @@ async function printPairs(
   }
 }
 
-/** Without a value on the command line, it reads standard input. */
+/** Puts a key. Without a value on the command line, the value is standard input. */
 export async function runPut(client: Client, args: KeyArguments): Promise<void> {
   const [key, value, unexpected] = args.names
   if (unexpected !== undefined) {
@@ -113,7 +113,7 @@ function requireKey(key: string | undefined): string {
   throw new QuorateError('flag-invalid', 'the key is missing')
 }
 
-/** With the same fields as the records of `quorate consume`. */
+/** Returns a pair for `--json`. Key and value are written as in the records of `quorate consume`. */
 function pairJson(pair: KeyValue, isKeyOnly = false): object {
   const { key, value, createRevision, modRevision, version, lease } = pair
   return {

@@ -8,7 +8,7 @@ import { wholeSeconds } from '../shared/client-arguments.ts'
 import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
 
-/** The exit code of a shell for a command that a signal has ended. */
+/** As in a shell, a command that a signal has ended gives this exit code plus the number of the signal. */
 const signalExitCode = 128
 
 /** Holds a lock while a command runs, or until the user stops it. */
@@ -82,7 +82,7 @@ async function runWith(
   process.exitCode = code ?? signalExitCode + (constants.signals[signal as NodeJS.Signals] ?? 0)
 }
 
-/** Keeps the process alive meanwhile: an idle client does not. */
+/** Waits for the abort, and keeps the process alive meanwhile, which an idle client does not. */
 async function abortOf(signal: AbortSignal): Promise<void> {
   const alive = setInterval(() => undefined, 60_000)
   if (!signal.aborted) await once(signal, 'abort')

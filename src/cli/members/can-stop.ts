@@ -20,7 +20,7 @@ export async function runCanStop(args: KeyArguments): Promise<void> {
   if (!canStop) process.exitCode = exitCode.failed
 }
 
-/** Returns those that are left after --wait. */
+/** Polls until nothing prevents the stop or `--wait` has passed, and returns the remaining obstacles. */
 async function awaitNoObstacles(args: KeyArguments, name: string): Promise<readonly string[]> {
   const endMs = performance.now() + (args.durationMs('wait', 0) ?? 0)
   let shown = ''
@@ -34,7 +34,7 @@ async function awaitNoObstacles(args: KeyArguments, name: string): Promise<reado
       if (obstacles.length === 0 || performance.now() >= endMs) return obstacles
       showWait(obstacles.join('; '))
     } catch (error) {
-      // The endpoint may be the node that was restarted last.
+      // A lost connection is retried: the endpoint may be the node that was just restarted.
       if (!isQuorateError(error, 'connection-lost') || performance.now() >= endMs) throw error
       showWait(error.message)
     }

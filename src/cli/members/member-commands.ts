@@ -31,7 +31,7 @@ const wordsOfFlags = {
   wait: 'can-stop',
 }
 
-/** `peer-urls` is a flag of etcdctl, and only gets advice. */
+/** The flags of `members`. `--peer-urls` is etcdctl's flag, and is parsed only to reject it with advice. */
 export const membersFlags: Flags = {
   ...Object.fromEntries(Object.keys(wordsOfFlags).map((flag) => [flag, { type: 'boolean' }])),
   wait: { type: 'string' },
@@ -86,7 +86,7 @@ async function runRemove(args: KeyArguments): Promise<void> {
   const drained = await drainForRemoval(args, name)
   const { members, view } = await readMembers(args)
   const all = [...members, ...dataMembersIn(view)]
-  // The server also knows the ids that this list is too old for.
+  // An id goes to the server even if it is not in this list, which may be stale.
   const isId = /^[0-9a-f]{1,16}$/i.test(name) && all.every((member) => member.name !== name)
   const id = drained !== undefined || isId ? BigInt(`0x${drained ?? name}`) : memberNamed(all, name).id
   // Send the change to one member, and never retry it: its outcome can be unknown.
@@ -101,7 +101,6 @@ async function printMembers(args: KeyArguments): Promise<void> {
   const { members, view } = await readMembers(args)
   const placement = view && (await activePlacement(args))
   const seen = new Map(view?.members.map((member) => [member.id, member]))
-  // etcd has neither a failure detector nor data members.
   const all = [...members.toSorted(byName), ...dataMembersIn(view).toSorted(byName)]
   const rows = all.map(({ id, name, isLearner, clientUrls, peerUrls }) => ({
     id: hexId(id),

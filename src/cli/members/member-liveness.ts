@@ -1,6 +1,6 @@
 import type { MemberView } from '../../etcd/codec/index.ts'
 
-/** For `--json`. */
+/** Returns the liveness of a member for `--json`. */
 export function livenessOf(seen: MemberView | undefined): object {
   if (seen === undefined) return {}
   const { state, stateSeconds, suspicionHundredths, startedMs, entries } = seen
@@ -24,7 +24,7 @@ export function livenessCells(seen: MemberView | undefined, coordinator: bigint)
   ]
 }
 
-/** What the node has last told of its build. */
+/** Returns the version and commit that the node has last advertised. */
 export function buildOf(seen: MemberView | undefined): {
   readonly quorateVersion: string | undefined
   readonly quorateCommit: string | undefined
@@ -41,7 +41,7 @@ function stateText({ state, stateSeconds }: MemberView): string {
   return `${state === 'left' ? 'stopped' : state} ${time} ago`
 }
 
-/** In the largest unit of which there are at least two. */
+/** Formats a duration in the largest unit of which it has at least two. */
 function timeText(seconds: number): string {
   if (seconds < 120) return `${seconds} s`
   if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`

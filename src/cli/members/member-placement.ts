@@ -1,4 +1,4 @@
-/** What `quorate members` shows about replicas and their moves. Without placement, all members are alike: nothing. */
+/** What `quorate members` shows about replicas and their moves. Without placement, it shows nothing. */
 
 import { print } from '../../base/terminal/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
@@ -9,7 +9,7 @@ import { placementView } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024
 
-/** Undefined without placement, or if the member runs etcd. */
+/** Returns the placement, or undefined if it is not active or the member runs etcd. */
 export async function activePlacement(args: KeyArguments): Promise<PlacementView | undefined> {
   try {
     const view = await placementView(args)
@@ -105,7 +105,7 @@ function rolesOf({ isVoter, roles }: NodeView): readonly string[] {
   return isVoter ? ['etcd', ...roles] : roles
 }
 
-/** Each with its replicas. */
+/** Lists the processes of a node, each with its number of replicas. */
 function processesText({ name: member, processes }: NodeView): string | undefined {
   const texts = processes?.map(({ name, replicas, silentSeconds }) => {
     const own = name === member ? 'main' : name.slice(name.lastIndexOf('/') + 1)

@@ -80,26 +80,26 @@ export async function drainForRemoval(args: KeyArguments, name: string): Promise
       '/quorate.Placement/Drain',
       encodeDrainRequest({ id: BigInt(`0x${id}`), undo: false, abandon: true }),
     )
-  // An operator removes a role process only when its data is lost.
+  // A role process or a silent node is not drained. An operator removes a role process only when its data is lost.
   if (node === undefined || node.silentSeconds > 0) return id
   try {
     await setDraining(args, node, true)
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    // A removal can do with fewer nodes than a drain, and gives its own reason if it cannot.
+    // A refused drain is ignored: a removal needs fewer remaining nodes, and reports its own reason if it fails too.
     return node.id
   }
   await awaitDrain(args, node)
   return node.id
 }
 
-/** Error `unimplemented`: the member runs etcd. */
+/** Returns the placement as the first member that responds sees it. Error `unimplemented` if that member runs etcd. */
 export async function placementView(args: KeyArguments): Promise<PlacementView> {
   const response = await atFirstMember(args, (member) => member.call('/quorate.Placement/View', emptyBytes))
   return JSON.parse(decodePlacementViewResponse(response).json)
 }
 
-/** Prints a line whenever the progress has changed. */
+/** Waits until the node is drained, and prints a line whenever the progress changes. */
 async function awaitDrain(args: KeyArguments, { id }: NodeView): Promise<void> {
   for (let shown = ''; ; await sleep(pollMs)) {
     const view = await placementView(args)
@@ -128,7 +128,7 @@ function progressText(node: NodeView & { readonly bytesLeft: number; readonly ob
   return `${name}: ${left}${obstacle === '' ? '' : `; waiting: ${obstacle}`}`
 }
 
-/** An id wins over a name, because names need not be unique. */
+/** Finds a node by id or name. An id wins, because names need not be unique. */
 function nodeIn({ nodes }: PlacementView, name: string): NodeView | undefined {
   const named = nodes.filter((node) => node.name === name)
   const node = nodes.find(({ id }) => id === name.toLowerCase().padStart(16, '0'))

@@ -46,7 +46,7 @@ export async function runAddVoter(args: KeyArguments): Promise<void> {
   if (isLearner) printLine(`Then give it its vote: quorate members promote ${name}`)
 }
 
-/** A cluster can mix both schemes, so the URL is neither refused nor changed. */
+/** Warns if the new member's scheme differs from that of all others. A cluster can mix both, so it is no error. */
 function warnOfScheme(id: bigint, peerUrls: readonly string[], members: readonly Member[]): void {
   const schemeOf = (url: string): string => (url.startsWith('https:') ? 'https' : 'http')
   const [usual, second] = new Set(
@@ -92,7 +92,7 @@ export async function runUpdate(args: KeyArguments): Promise<void> {
   })
 }
 
-/** Only the leader takes this call. */
+/** Transfers the leadership. The request goes to the current leader, because no other member accepts it. */
 export async function runMoveLeader(args: KeyArguments): Promise<void> {
   const [, name = ''] = args.exactly('move-leader', 'NAME')
   await withMember(args, async (client, members) => {
@@ -115,7 +115,7 @@ export async function runMoveLeader(args: KeyArguments): Promise<void> {
   })
 }
 
-/** An id wins over a name, because names need not be unique. Error: `flag-invalid`. */
+/** Finds a member by id or name. An id wins, because names need not be unique. Error: `flag-invalid`. */
 export function memberNamed(members: readonly Member[], name: string): Member {
   const byId = members.filter(({ id }) => hexId(id) === name.toLowerCase().replace(/^0+/, ''))
   const [found, other] =
@@ -126,7 +126,7 @@ export function memberNamed(members: readonly Member[], name: string): Member {
   throw invalid(`there is no member "${name}"; there are: ${known.join(', ')}`)
 }
 
-/** The scheme says whether the members use TLS, so it is not guessed. */
+/** Parses peer URLs. The scheme is required, because it says whether the members use TLS. */
 function peerUrlsOf(text: string): readonly string[] {
   const urls = text.split(',').map((url) => url.trim().replace(/\/$/, ''))
   const wrong = urls.find((url) => !/^https?:\/\/[^/]+:\d+$/.test(url))

@@ -12,7 +12,7 @@ import { ClientArguments, invalid } from '../shared/client-arguments.ts'
 const dayMs = 86_400_000
 const authorityDays = 3_650
 const authorityName = 'Quorate cluster authority'
-/** The clock of another machine may be behind. */
+/** Certificates are backdated by this time, because the clock of another machine may be behind. */
 const earlyMs = 3_600_000
 const text = { type: 'string' } as const
 
@@ -95,7 +95,7 @@ function droppedHosts(path: string, hosts: readonly string[], next: X509Certific
   )
 }
 
-/** An IP address, or a name in ASCII that may begin with `*.`. */
+/** Checks and normalises a host: an IP address, or a name in ASCII that may begin with `*.`. */
 function hostOf(written: string): string {
   const address = written.replace(/^\[(.*)\]$/, '$1')
   if (isIP(address) !== 0 && !address.includes('%')) return address
@@ -125,7 +125,7 @@ function readAuthority(home: string): KeyPair & { readonly endMs: number } {
   return { ...pair, endMs }
 }
 
-/** A node never reads half a file. Only the owner may read keys. */
+/** Writes each file atomically, so that a node never reads half of one. Only the owner may read keys. */
 function writeFiles(directory: string, files: Readonly<Record<string, string>>): void {
   try {
     mkdirSync(directory, { recursive: true })

@@ -12,7 +12,7 @@ import {
 } from '../../server/main/index.ts'
 import { printLine } from '../shared/output.ts'
 
-/** It opens no port and writes no file, so it can run beside the node. Errors: those that a start has for its settings. */
+/** `quorate check-config`. It opens no port and writes no file, so it can run beside the node. Errors: those of a start. */
 export async function runCheckConfig(args: readonly string[]): Promise<void> {
   const config = configFromFlags(parseFlags(args, process.env, await readConfigFile(args, process.env)))
   await checkFiles(config)

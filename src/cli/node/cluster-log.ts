@@ -4,7 +4,7 @@ import { type LogLine, type ReadableStyle, readableLine, styleFor } from '../../
 const levels: readonly string[] = ['debug', 'info', 'warn', 'error']
 /** A node that writes no line end must not fill the memory. */
 const lineSizeMax = 64 * 1024
-/** So much may wait for a terminal that is paused. The files have everything. */
+/** Lines are dropped while more than this waits for a paused terminal. The log files have everything. */
 const backlogSizeMax = 1024 * 1024
 
 type Output = Parameters<typeof styleFor>[0] & { readonly writableLength: number; write(text: string): void }
@@ -15,7 +15,7 @@ export class ClusterLog {
   level: LogLevel = 'warn'
   readonly #output: Output
   readonly #style: ReadableStyle
-  /** By id. Each node logs its own when it opens. */
+  /** The names of the nodes by id, from the `node-open` line that each logs. */
   readonly #names = new Map<string, string>()
 
   constructor(output: Output) {
@@ -44,7 +44,7 @@ export class ClusterLog {
   }
 }
 
-/** Undefined for other output, such as the last words of a node, which the supervisor reports itself. */
+/** Parses a JSON log line. Returns undefined for other output, such as a fatal error, which the supervisor reports itself. */
 function parseLine(line: string): LogLine | undefined {
   try {
     const { ts, level, event, ...fields } = JSON.parse(line)

@@ -21,7 +21,7 @@ export const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-schema-registry-urls', localUrls('http', 8081, 18081, 28081)],
 ])
 
-/** The flags for the further protocols, each with the flag that also turns its default off: who moves a port expects no other. */
+/** The flags of the other protocols, each with a flag that also turns its default off: moving one port disables the rest. */
 const furtherFlags: ReadonlyMap<FlagName, FlagName> = new Map([
   ['listen-kafka-urls', 'listen-kafka-urls'],
   ['listen-redis-urls', 'listen-redis-urls'],
@@ -31,8 +31,8 @@ const furtherFlags: ReadonlyMap<FlagName, FlagName> = new Map([
 ])
 
 /**
- * Returns the defaults of `urlFlags` for these flags, by the rules of a single node. A cluster that etcd's flags place does
- * without the ports that are taken. Error `address-in-use` for any other one.
+ * Returns the defaults of `urlFlags` for these flags, by the rules of a single node. A default port that is taken is left out if
+ * the cluster may share its machine (`mayShareMachine`), and is otherwise the error `address-in-use`.
  */
 export async function chooseDefaults(values: FlagValues): Promise<ReadonlyMap<FlagName, readonly string[]>> {
   const defaults = new Map(urlFlags)

@@ -61,7 +61,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   const given = parseFlags(args, {})
   const defaults = await chooseDefaults({ ...values, given: given.given })
   const plans = planNodes(given, dataDirectory, defaults, dataNodes)
-  // Not an argument, which every user of the machine could read.
+  // The token goes into the environment, because every user of the machine can read arguments.
   if (dataNodes.length > 0) process.env.QUORATE_JOIN_TOKEN ||= randomUUID()
   // Check all flags before any node starts, so that an error appears once and not three times.
   const [{ logFormat = 'auto' } = {}] = plans.map((plan) =>
@@ -79,7 +79,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   onStopRequest(() => {
     if (isStopping) return
     isStopping = true
-    // Nodes warn that nobody takes over from them.
+    // Hide warnings: as all nodes stop, each warns that no other takes over its leadership.
     if (log !== undefined) log.level = 'error'
     say('stopping ...')
     Promise.all(nodes.map((node) => node.stop())).then(
@@ -90,7 +90,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   const more =
     dataNodes.length === 0 ? '' : ` and the data nodes ${dataNodes.map(({ name }) => name).join(', ')}`
   say(`starting three nodes${more}, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
-  // A new data node needs the voters.
+  // The voters start first, because a new data node needs them to join.
   for (const step of [nodes.slice(0, names.length), nodes.slice(names.length)]) {
     for (const node of step) node.start()
     await Promise.all(step.map((node) => node.ready))
@@ -174,7 +174,7 @@ function planNodes(
   })
 }
 
-/** The URLs of the voters, or of all `count` nodes. */
+/** Returns the URLs in a flag, which has one for each voter, or one for each of all `count` nodes. */
 function urlsOf(values: FlagValues, flag: FlagName, count: number): readonly string[] {
   if (values[flag] === '') return Array(count).fill('')
   const urls = values[flag].split(',').map((url) => url.trim())
@@ -191,7 +191,7 @@ function placesOf(urls: readonly string[]): string {
   return urls.map((url) => url.replace(/^[a-z]+:\/\/|\/?(?:\?optional)?$/gi, '')).join(',')
 }
 
-/** `plans`: the nodes that serve. */
+/** Returns the message that is shown when the cluster is ready. `plans` are the nodes that serve. */
 function welcome(plans: readonly NodePlan[], all: readonly NodePlan[], masterName: string): string {
   const endpoints = plans
     .filter(({ isVoter }) => isVoter)

@@ -5,7 +5,7 @@ import { type FlagName, parseFlags } from '../../server/main/index.ts'
 
 interface DataNode {
   readonly name: string
-  /** From 1. */
+  /** The number in its name, from 1 on. */
   readonly number: number
 }
 
@@ -13,7 +13,7 @@ interface DataNode {
 export type DataNodes = readonly DataNode[]
 
 const countMax = 32
-/** Each data node has ten ports, in this order. */
+/** Data node N has ten ports from `portFirst + 10 * N` on, in the order of `listeners`. */
 const portFirst = 23_000
 const listeners: readonly (readonly [FlagName, string])[] = [
   ['listen-client-urls', 'http'],
@@ -57,7 +57,7 @@ export function readDataNodes(
   return { args, dataNodes: all.filter((node) => known.includes(node) || added.includes(node)) }
 }
 
-/** The default of a listener. Empty: none. */
+/** Returns the default URL of a data node's listener, or '' if it has none. */
 export function dataNodeUrl({ number }: DataNode, flag: FlagName): string {
   const at = listeners.findIndex(([name]) => name === flag)
   return at < 0 ? '' : `${listeners[at]?.[1]}://127.0.0.1:${portFirst + 10 * number + at}`

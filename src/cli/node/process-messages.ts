@@ -7,14 +7,14 @@ export const childCommand = 'supervised-process'
 /** How often each side reports memory. A child's report also shows that it responds. */
 export const reportMs = 250
 
-/** The first message. Flags are no arguments, because they can have secrets, and their file can change before a restart. */
+/** The first message to a child. Flags travel here because they can have secrets, and their file can change before a restart. */
 export interface StartMessage extends Omit<NodeProcesses, 'config'> {
   readonly kind: 'start'
   readonly flags: FlagValues
   readonly restarts: readonly ProcessRestarts[]
 }
 
-/** The child echoes it as the acknowledgement of the step. */
+/** Asks for one step of an orderly stop. The child sends it back when the step is done. */
 interface StepMessage {
   readonly kind: 'prepare-stop'
   readonly step: StopStep
@@ -26,10 +26,10 @@ export type ToChild =
   | { readonly kind: 'restarts'; readonly restarts: readonly ProcessRestarts[] }
   | { readonly kind: 'memory'; readonly otherBytes: number }
 
-/** What the main process knows of its member. It tells nothing while the cluster does not list the member. */
+/** What the main process knows of its member. It is not sent while the cluster does not list the member. */
 export interface MemberMessage {
   readonly kind: 'member'
-  /** The cluster knows the role processes that the member wants, so they can join. */
+  /** True if the cluster knows all role processes that the member wants, so that they can join. */
   readonly isAdmitting: boolean
   /** The nodes that were removed from the cluster. */
   readonly removed: readonly NodeId[]
@@ -39,7 +39,7 @@ export interface ServingMessage {
   readonly kind: 'serving'
   readonly status: string
   readonly hasLeader: boolean
-  /** Redis database 0 is always writable. That is not known yet in a new cluster without a majority. */
+  /** True if Redis database 0 is always-writable. False while that is undecided, as in a new cluster without a majority. */
   readonly isAlwaysWritable: boolean
 }
 

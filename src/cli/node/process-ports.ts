@@ -4,11 +4,11 @@ import { listenAt } from '../../base/platform/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { describeListener, type ProcessListener } from '../../server/main/index.ts'
 
-/** The children of a supervisor that was killed end within a second. */
+/** How long to wait for a port that is in use. The children of a killed supervisor free theirs within a second. */
 const waitMsMax = 2_500
 const retryMs = 50
 
-/** Tries each port before any process starts, so that no switch begins that cannot end. Errors: those of `listenAt`. */
+/** Tries each port before any process starts, so that no data moves to one that cannot listen. Errors: those of `listenAt`. */
 export async function requireFreePorts(listeners: readonly ProcessListener[]): Promise<void> {
   const endMs = performance.now() + waitMsMax
   for (const listener of listeners.filter(({ isRequired }) => isRequired)) {

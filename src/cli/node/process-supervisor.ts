@@ -2,8 +2,8 @@
  * Runs a node as several processes (`--processes`). The supervisor serves no client and has no data. It starts and restarts its
  * children, passes their use of memory around, and deletes the directory of a role process that the cluster has removed.
  *
- * It keeps no state of a switch. The cluster moves the data by its ordinary rules, and the directories say which processes must
- * run. So a switch goes on after a crash at any point.
+ * It keeps no state of a switch between layouts of processes. The cluster moves the data by its ordinary rules, and the
+ * directories say which processes must run. So a switch goes on after a crash at any point.
  */
 import { randomUUID } from 'node:crypto'
 import { availableParallelism } from 'node:os'
@@ -51,22 +51,22 @@ interface SupervisorOptions {
 interface Child {
   readonly name: string
   readonly process: RestartedProcess
-  /** In any of its runs. */
+  /** True if it has served in any of its runs. */
   hasServed: boolean
-  /** Those since its last report. Undefined until this run serves, because a start can block for long. */
+  /** Ticks since its last report. Undefined until this run serves, because a start can block for long. */
   silentTicks: number | undefined
   memoryBytes: number
-  /** Set when it is asked for a step of the stop. */
+  /** Ends the wait for the current step of the stop. */
   stepEnded?: () => void
 }
 
 /** A child without a report for a minute is stuck. Ticks are counted, so that a pause of the whole machine kills nobody. */
 const silentTicksMax = 60_000 / reportMs
-/** What a process of Node needs besides its heap and buffers. One process alone has that outside of its budget, too. */
+/** The memory that a Node process needs besides its heap and buffers. A single process does not count it in its budget either. */
 const overheadBytes = 64 * 1024 * 1024
-/** Role processes stop first, so that they do not lose the core meanwhile. The main process waits this long for them. */
+/** Role processes stop first, so that they do not lose group 0 meanwhile. The main process waits this long for them. */
 const headStartMsMax = 2_000
-/** Before that, a continuous backup needs their data. */
+/** The limit for the steps that prepare a stop, in which a continuous backup still needs the data of the role processes. */
 const stepsMsMax = 5_000
 
 /** Resolves with the status line when the node serves. Errors, before anything is changed: `flag-invalid`, `address-in-use`. */
@@ -103,7 +103,7 @@ class Supervisor {
   run(): Promise<string> {
     onStopRequest(() => void this.#stop(exitCode.ok))
     setInterval(() => this.#tick(), reportMs)
-    // Those with data do not wait for the main process: it waits for them after --force-new-cluster.
+    // Role processes with data start at once: after --force-new-cluster, the main process waits for them.
     for (const name of [mainProcessName, ...this.#stored]) this.#startChild(name)
     return this.#ready.promise
   }
@@ -154,7 +154,10 @@ class Supervisor {
     return isGuess && node.isRedisConsistent === undefined && this.#main === undefined
   }
 
-  /** No Redis process has started yet, because the main process admits them after its `serving`. */
+  /**
+   * Restarts the main process with the Redis port, after the guess that database 0 is consistent has proved wrong. No Redis
+   * process runs yet, because the main process admits them only after its `serving`.
+   */
   async #restartWithRedisPort({ name, process }: Child): Promise<void> {
     this.#start = { ...this.#start, isRedisConsistent: false }
     this.#children.delete(name)
@@ -162,7 +165,7 @@ class Supervisor {
     if (!this.#isStopping) this.#startChild(name)
   }
 
-  /** Without a leader, a new process cannot join. The node then serves what it can, as one process does. */
+  /** Reports the node ready when its processes serve. Without a leader, new processes cannot join and are not awaited. */
   #checkReady(): void {
     const main = this.#main
     if (main === undefined || this.#isStopping) return
@@ -198,7 +201,10 @@ class Supervisor {
     this.#options.environment.logger.log('info', 'process-deleted', { name })
   }
 
-  /** A failed start ends the node, as with one process. Later, only the main process can: the other protocols must go on. */
+  /**
+   * Handles the exit of a child, and returns whether to restart it. A failed start ends the node, as with one process. Later,
+   * only a failure of the main process can, because the other protocols must go on.
+   */
   #ended(child: Child, { code, how, backoffMs }: ProcessEnd): boolean {
     const { name, hasServed } = child
     child.silentTicks = undefined
@@ -222,7 +228,7 @@ class Supervisor {
     return true
   }
 
-  /** The main process reports them. */
+  /** Counts a restart and sends the counts to the main process, which reports them. */
   #countRestart(process: string, cause: string): void {
     const count = (this.#restarts.get(process)?.count ?? 0) + 1
     this.#restarts.set(process, { process, count, lastMs: Date.now(), cause })

@@ -4,9 +4,9 @@ import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 export interface ProcessEnd {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
-  /** Completes "n1 ...". */
+  /** How it ended, as the rest of a sentence such as "n1 exited with code 1". */
   readonly how: string
-  /** Since its last healthy run. */
+  /** The number of restarts since its last healthy run. */
   readonly restartCount: number
   /** The pause before a restart. */
   readonly backoffMs: number
@@ -23,7 +23,7 @@ export interface RestartPolicy {
 }
 
 interface RestartedProcessOptions {
-  /** Those of this program. */
+  /** The arguments for the new run of this program. */
   readonly args: readonly string[]
   readonly policy: RestartPolicy
   /** `inherit`: it writes to the output of this process. */
@@ -34,7 +34,7 @@ interface RestartedProcessOptions {
   ended(end: ProcessEnd): boolean
 }
 
-/** For a node, and for each process of one. */
+/** The policy for the nodes of `quorate cluster`, and for the processes of one node. */
 export const nodePolicy: RestartPolicy = {
   backoff: { firstMs: 200, maxMs: 10_000 },
   healthyMs: 10_000,
@@ -78,7 +78,7 @@ export class RestartedProcess {
     if (this.#child?.connected) this.#child.send(message, () => undefined)
   }
 
-  /** It is then restarted, as after a crash. */
+  /** Kills the process, which is then restarted as after a crash. */
   kill(): void {
     this.#child?.kill('SIGKILL')
   }

@@ -11,7 +11,7 @@ import { exitCode, exitCodeOf } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
 
 const stopTimeoutMs = 8_000
-/** Shorter, because the parent process is gone. A restarted parent may soon start a new node on the same data and ports. */
+/** The stop timeout if the parent process is gone. It is short, because a new parent may soon need the same data and ports. */
 const abandonedTimeoutMs = 1_000
 
 /** Resolves when the server serves. This process ends when it is asked to stop, or when the server fails for good. */
@@ -50,7 +50,7 @@ export async function runServer(
   return server
 }
 
-/** Scripts wait for these words. */
+/** Returns the status line. Scripts wait for its words, so they must not change. */
 export function readyStatusOf({ clientAddresses }: Server): string {
   const where = clientAddresses.map(
     ({ host, port, socketPath }) => socketPath ?? `${isIPv6(host) ? `[${host}]` : host}:${port}`,

@@ -41,7 +41,7 @@ if program:
   ],
 ]
 
-/** A start is extended by this time again and again. systemd ends a process that no longer responds after it. */
+/** Each EXTEND_TIMEOUT message gives the start this much more time. systemd ends a process that stops sending them. */
 const extensionMs = 120_000
 const extensionIntervalMs = 15_000
 const retryMs = 1_000
@@ -49,7 +49,7 @@ const retryMs = 1_000
 export interface ServiceManager {
   /** The reasons why systemd gets no messages although it expects them. Usually empty. */
   readonly problems: readonly string[]
-  /** Must be called when the start begins: it may then take as long as it needs. */
+  /** Must be called when the start begins. It keeps extending systemd's timeout until `serving`. */
   starting(): void
   serving(status: string): void
   stopping(): void
@@ -57,7 +57,7 @@ export interface ServiceManager {
 
 /**
  * Must be called before the process has opened or started anything, because it may replace the process by a new run of the same
- * program, in which it returns.
+ * program, which calls it again.
  */
 export function connectServiceManager(): ServiceManager {
   const { NOTIFY_SOCKET: path, [descriptorName]: descriptor } = process.env
@@ -67,15 +67,15 @@ export function connectServiceManager(): ServiceManager {
   return new Notifier(undefined, [`systemd gets no notifications: ${problem}; set Type=exec in the unit`])
 }
 
-/** Does not return if it succeeds, otherwise returns the reason. */
+/** Replaces this process by a run that has the socket open. It returns only after a failure, with the reason. */
 function restartWithSocket(): string {
-  // The channel to the process that started this one would be lost, and systemd listens only to that one.
+  // A child with an IPC channel would lose it, and systemd listens only to its parent anyway.
   if (process.channel) return 'it listens only to the first process of the service, and this is another one'
   const env = { ...process.env, PERL_BADLANG: '0' } // no warning about a missing locale
   const again = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   let problem = `it needs ${openers.map(([program]) => program).join(' or ')}`
   for (const [program, ...script] of openers) {
-    // Node aborts when it cannot replace itself, so the script must have worked once.
+    // Node aborts if `execve` fails, so the script is tried first.
     const { status, stderr, error } = spawnSync(program, script, { env, encoding: 'utf8', timeout: 10_000 })
     if (error !== undefined) continue
     // Only Windows lacks `execve`, and it has none of these programs.
@@ -100,7 +100,7 @@ class Notifier implements ServiceManager {
   }
 
   serving(status: string): void {
-    // Only this message must not get lost while the queue of systemd is full.
+    // READY is the only message that must not be lost, so it is retried while the queue of systemd is full.
     if (!this.#send(`READY=1\nSTATUS=${status}`)) {
       setTimeout(() => this.serving(status), retryMs).unref()
       return

@@ -15,7 +15,7 @@ export interface NodePlan {
   readonly clientUrl: string
   /** Empty if the node serves no Kafka clients. */
   readonly kafkaUrl: string
-  /** The same for Redis clients. */
+  /** Empty if the node serves no Redis clients. Each of the following URLs is also empty if it is not served. */
   readonly redisUrl: string
   readonly redisClusterUrl: string
   readonly sentinelUrl: string

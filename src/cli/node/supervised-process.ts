@@ -24,7 +24,7 @@ import { readyStatusOf, runServer } from './run-server.ts'
 export async function runSupervisedProcess(name: string): Promise<void> {
   if (process.channel === undefined)
     throw new QuorateError('flag-unknown', `only "quorate --processes" starts "quorate ${childCommand}"`)
-  // `runServer` handles this from then on. Before it, nothing needs an orderly stop.
+  // Exit at once if the supervisor goes away during the start. After that, `runServer` handles it with an orderly stop.
   const abandoned = (): void => process.exit()
   process.on('disconnect', abandoned)
   const [start] = (await once(process, 'message')) as [StartMessage]
@@ -81,7 +81,7 @@ async function configOf(
 function reportMember({ node, nodes }: Server, { processes = [] }: ServerConfig): void {
   const report = (): void => {
     const self = nodes.get(node.group.nodeId)
-    // The role processes of a removed member count as removed, too. Their data stays with that of the member.
+    // A removed member reports nothing: its role processes count as removed too, and the supervisor would delete their data.
     if (self === undefined) return
     const isAdmitting = processes.every((name) => self.processes?.includes(name))
     tell({ kind: 'member', isAdmitting, removed: nodes.list().removed })

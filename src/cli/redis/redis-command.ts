@@ -38,9 +38,9 @@ const flags: Flags = {
   json: { type: 'boolean' },
 }
 const endless = /^(?:[ps]?subscribe|monitor) /
-/** They wait for data as long as their arguments say. */
+/** Commands that block for as long as their arguments say. */
 const blocking = /^(?:b[lr]pop|brpoplpush|blm(?:ove|pop)|bz\w+|xread\w*|wait\w*) /
-/** They have not exactly one reply. */
+/** Commands that do not have exactly one reply. */
 const unsupported = /^(?:[ps]?unsubscribe|p?sync|replconf|client reply) /
 const redirectsMax = 5
 
@@ -61,7 +61,7 @@ export async function runRedis(values: readonly string[]): Promise<void> {
   }
 }
 
-/** After the command's name, an argument with one dash is data, such as -1 or -inf. */
+/** Moves the flags before a `--`. After the name of the command, an argument with one dash is data, such as -1 or -inf. */
 function flagsFirst(values: readonly string[]): readonly string[] {
   const [own, words]: [string[], string[]] = [[], []]
   const rest = [...values]
@@ -114,7 +114,7 @@ class Session {
   readonly #args: ClientArguments
   #address: RedisAddress
   #connection: RedisConnection
-  /** WATCH holds only on its connection. */
+  /** True after WATCH. It holds only on this connection, so no redirection is followed then. */
   #isWatching = false
 
   static async open(args: ClientArguments): Promise<Session> {

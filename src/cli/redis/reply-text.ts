@@ -4,7 +4,7 @@ import { shownText } from '../../base/terminal/index.ts'
 import { utf8Decode } from '../../base/util/index.ts'
 import type { Answer } from '../shared/redis-connection.ts'
 
-/** One item or field a line, with control characters written out. A list of plain values in a list is one line with tabs. */
+/** Formats a reply with one item or field a line, and control characters escaped. A nested flat list is one line with tabs. */
 export function replyLines(answer: Answer): readonly string[] {
   if (isList(answer)) return answer.flatMap((item) => nested('-', item, []))
   if (!isMap(answer)) return [plainText(answer)]
@@ -14,7 +14,7 @@ export function replyLines(answer: Answer): readonly string[] {
   })
 }
 
-/** Maps are objects. Bytes that are not UTF-8 are `{ base64 }`, and numbers that JSON's readers would round are strings. */
+/** Converts a reply to JSON. Maps become objects, bytes that are not UTF-8 `{ base64 }`, and unsafe numbers strings. */
 export function replyJson(answer: Answer): unknown {
   if (isList(answer)) return answer.map(replyJson)
   if (answer instanceof Error) return { error: errorText(answer) }

@@ -14,7 +14,7 @@ export interface Library {
   readonly cancelBatch: typeof cancelBatch
 }
 
-/** Error `flag-invalid`. */
+/** Throws `flag-invalid` unless the file exists. */
 export function checkFile(file: string): void {
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
     throw new QuorateError('flag-invalid', `there is no file ${resolve(file)}`)
@@ -37,8 +37,8 @@ export async function loadProgram(file: string): Promise<Program> {
 }
 
 /**
- * The installed package that the file has loaded, or else the code of this command. The command may be of another version, and
- * would not recognise the errors of the file's codecs.
+ * Returns the installed package that the file has loaded, or else this command's own code. The command may be of another version,
+ * and would not recognise the errors of the file's codecs.
  */
 export function libraryOf(file: string): Library {
   const own = { connect, startWorker, runBatch, cancelBatch }

@@ -44,7 +44,7 @@ export class RunArguments extends ClientArguments {
     return { stateDirectory: isInMemory ? false : directory, partitions: this.count('partitions', 1) }
   }
 
-  /** Undefined for a stream. */
+  /** The input of a batch job, or undefined if the program runs as a stream. */
   get batch(): BatchInput | undefined {
     const [job, from, until] = [this.text('job'), this.#time('from'), this.#time('until')]
     const [offsets, keys] = [this.texts('offsets').map(rangeOf), namedValues(this.texts('keys'))]
@@ -67,7 +67,7 @@ export class RunArguments extends ClientArguments {
   }
 }
 
-/** NaN for a text that other machines, or a later start, would read differently. */
+/** Returns milliseconds since 1970, or NaN for a text that another machine or a later start would read differently. */
 function timeOf(given: string, nowMs: number): number {
   const daysAgo = ['today', 'yesterday'].indexOf(given.toLowerCase())
   if (daysAgo >= 0) return (Math.floor(nowMs / dayMs) - daysAgo) * dayMs

@@ -12,7 +12,7 @@ import { type Report, runWorker, withProgram } from './worker-process.ts'
 
 const workersMax = 256
 const restartsDefault = 10
-/** npm and the launcher pass on a Ctrl-C that the terminal has sent to this process as well. */
+/** Stop requests within this time count as one: npm and the launcher pass on a Ctrl-C that this process gets directly too. */
 const sameRequestMs = 500
 
 /** `quorate run`, and each of its worker processes. */
@@ -24,7 +24,7 @@ export async function runProgram(given: readonly string[]): Promise<void> {
   const restartsMax = args.count('restarts', 0) ?? restartsDefault
   if (count > workersMax) throw new QuorateError('flag-invalid', `--workers can be at most ${workersMax}`)
   checkFile(file)
-  // A wrong address or password is told at once, and not after all restarts.
+  // Connect once, so that a wrong address or password is reported at once and not after all restarts.
   const probe = await openKafkaClient(args)
   await probe.topics([]).finally(() => probe.close())
   if (args.has('cancel')) {
@@ -138,7 +138,7 @@ function counted(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** It replaces the line of progress. */
+/** Prints a message in place of the progress line. */
 function say(text: string): void {
   replaceMessage(`quorate: ${text}\n`)
 }

@@ -10,13 +10,13 @@ const policy: RestartPolicy = {
 }
 
 export interface Supervision<Report> {
-  /** Of each process, after those that start this program. */
+  /** The arguments of each worker process. */
   readonly args: readonly string[]
   readonly count: number
   readonly restartsMax: number
-  /** A message of a process. Workers have the numbers from 1 on. */
+  /** Gets a message from a worker. Workers are numbered from 1. */
   reported(worker: number, report: Report): void
-  /** Without `restartMs`, the worker has died too often. */
+  /** Called when a worker has ended. `restartMs` is undefined if it has died too often to be restarted. */
   died(worker: number, how: string, restartMs: number | undefined): void
 }
 

@@ -31,7 +31,7 @@ interface Loaded {
   readonly program: Program
 }
 
-/** The whole life of one process. */
+/** Runs one worker process from its start to its end. */
 export async function runWorker(args: RunArguments): Promise<void> {
   const stopping = new AbortController()
   const { signal } = stopping
@@ -114,7 +114,7 @@ function clientOf({ connect }: Library, args: RunArguments): Loaded['client'] {
   return connect({ ...options, brokers })
 }
 
-/** The error of a handler is the cause, and its stack trace leads to the line of the program. */
+/** Formats an error. If a handler of the program has thrown it, the text includes that stack trace. */
 function textOf(error: unknown): string {
   if (!isQuorateError(error)) return inspect(error)
   const { code, message, cause } = error

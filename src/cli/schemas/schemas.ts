@@ -16,7 +16,7 @@ interface Subject {
   readonly registry: RegistryRequests
   readonly name: string
   readonly versions: readonly number[]
-  /** The versions in the arguments. */
+  /** The versions that the arguments name. */
   readonly chosen: readonly number[]
 }
 
@@ -75,7 +75,7 @@ function openRegistry(args: KeyArguments): RegistryRequests {
   return new RegistryRequests({ call: clusterRegistry(args, time), time, timeoutMs: args.timeoutMs })
 }
 
-/** The arguments are its name, and up to `chosenMax` versions. */
+/** Opens the subject that the first argument names. Up to `chosenMax` versions may follow. */
 async function openSubject(args: KeyArguments, chosenMax: number): Promise<Subject> {
   const [name = '', ...numbers] = args.names
   if (name === '') throw invalid('the name of the subject is missing')
@@ -88,7 +88,7 @@ async function openSubject(args: KeyArguments, chosenMax: number): Promise<Subje
   return { registry, name, versions, chosen: numbers.map(Number) }
 }
 
-/** Without a number, the latest. */
+/** Reads a version of the subject, by default the latest. */
 async function readVersion(
   { registry, name, versions }: Subject,
   number: number = versions.at(-1) ?? 1,
@@ -98,7 +98,7 @@ async function readVersion(
   return found
 }
 
-/** Two versions can have the same text, and differ only in this. */
+/** Returns the heading of a version in a diff. It has type and references, in which two equal texts can differ. */
 function headingOf({ version, type, references }: Omit<SchemaVersion, 'text'>): string {
   const heading = `version ${version}, ${type}`
   return references.length === 0 ? heading : `${heading}, refers to ${referencesText(references)}`

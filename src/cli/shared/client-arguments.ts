@@ -33,7 +33,7 @@ interface TlsFiles {
   readonly key?: Buffer
 }
 
-/** For commands that etcdctl's variable must not steer: during a move, it usually names the etcd. */
+/** The environment without ETCDCTL_ENDPOINTS, for commands of a migration, where that usually names the old etcd. */
 export const withoutEtcdctl: Variables = { ...process.env, ETCDCTL_ENDPOINTS: undefined }
 
 const timeoutMsDefault = 30_000
@@ -71,7 +71,7 @@ export class ClientArguments {
     }
   }
 
-  /** The only name, for example that of a topic. */
+  /** Returns the only positional argument, such as the name of a topic. */
   name(what: string): string {
     const [name, unexpected] = this.names
     if (name === undefined || name === '') throw invalid(`the name of ${what} is missing`)
@@ -79,7 +79,7 @@ export class ClientArguments {
     return name
   }
 
-  /** The names, which must be as many as the `words` of the usage. */
+  /** Returns the positional arguments, which must be as many as `words`, their names in the usage text. */
   exactly(...words: readonly string[]): readonly string[] {
     const { names } = this
     if (names.length === words.length) return names
@@ -94,7 +94,7 @@ export class ClientArguments {
     return this.#values[flag] === true
   }
 
-  /** The flags of the login and of TLS have their defaults from the context. */
+  /** Returns the value of a flag. The flags for the login and for TLS default to those of the context. */
   text(flag: string): string | undefined {
     const ofContext = 'context' in this.#flags && contextFlags.find((name) => name === flag)
     return this.#given(flag) ?? (ofContext ? this.#chosenTarget().defaults[ofContext] : undefined)
@@ -105,7 +105,7 @@ export class ClientArguments {
     return typeof value === 'string' ? value : undefined
   }
 
-  /** From the flags, the environment or the context. Undefined if none of them has an address. */
+  /** The servers from the flags, the environment or the context. Undefined if none of them has an address. */
   get servers(): Servers | undefined {
     return this.#chosenTarget().servers
   }
@@ -174,7 +174,7 @@ export class ClientArguments {
     )
   }
 
-  /** The files that the flags name. Undefined without any. `prefix` is that of the flags, if there are several servers. */
+  /** Reads the TLS files that the flags name, if any. `prefix` begins the flags of a second server, such as `from-`. */
   tlsFiles(prefix = ''): TlsFiles | undefined {
     const [ca, cert, key] = [
       this.#file(`${prefix}ca-file`),
@@ -193,14 +193,14 @@ export function invalid(text: string): QuorateError {
   return new QuorateError('flag-invalid', text)
 }
 
-/** A number means seconds. Error: `flag-invalid`. */
+/** Parses a duration into whole seconds. A bare number means seconds. Error: `flag-invalid`. */
 export function wholeSeconds(what: string, text: string): number {
   const seconds = secondsOrDurationMs(text) / 1_000
   if (Number.isSafeInteger(seconds) && seconds >= 1) return seconds
   throw invalid(`${what} is "${text}", but must be whole seconds, such as 60 or 10m`)
 }
 
-/** Negative for any other text. */
+/** Parses a duration, or a number of seconds, into milliseconds. Returns a negative number for any other text. */
 function secondsOrDurationMs(text: string): number {
   return readDurationMs(text) ?? (Number(text.trim() || Number.NaN) * 1_000 || -1)
 }

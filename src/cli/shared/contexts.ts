@@ -33,7 +33,7 @@ export type Variables = Readonly<Record<string, string | undefined>>
 export const defaultContext = 'default'
 const fileBytesMax = 1024 * 1024
 
-/** Undefined for a user without a home directory, as in some containers. */
+/** Returns the path of the contexts file, or undefined for a user without a home directory, as in some containers. */
 export function contextsPath({ XDG_CONFIG_HOME: base = '' }: Variables): string | undefined {
   try {
     return join(isAbsolute(base) ? base : join(homedir(), '.config'), 'quorate', 'contexts.json')
@@ -42,13 +42,13 @@ export function contextsPath({ XDG_CONFIG_HOME: base = '' }: Variables): string 
   }
 }
 
-/** Without a file there are none. Error: `flag-invalid`. */
+/** Reads the saved contexts. Without a file there are none. Error: `flag-invalid`. */
 export function readContexts(path: string | undefined): Contexts {
   if (path === undefined || !existsSync(path)) return { current: undefined, byName: new Map() }
   try {
     const { size, mode } = statSync(path)
     if (size > fileBytesMax) throw new Error(`it has more than ${fileBytesMax} bytes`)
-    // Whoever changes an address gets the password.
+    // A world-writable file is refused, because whoever changes an address in it gets the password.
     if ((mode & 0o002) !== 0 && process.platform !== 'win32')
       throw new Error('every user may change it: run chmod 600 on it')
     const bytes = readFileSync(path)
@@ -63,7 +63,7 @@ export function contextsText({ current, byName }: Contexts): string {
   return `${JSON.stringify({ current, contexts: Object.fromEntries(byName) }, undefined, 2)}\n`
 }
 
-/** Undefined for the default. Error: `flag-invalid`. */
+/** Returns a context by its name, or undefined for `default`. Error: `flag-invalid`. */
 export function contextNamed({ byName }: Contexts, name: string): Context | undefined {
   if (byName.has(name) || name === defaultContext) return byName.get(name)
   const known = [defaultContext, ...byName.keys()].join(', ')

@@ -49,7 +49,7 @@ export async function readInput(): Promise<Buffer> {
 }
 
 async function* withoutMark(input: Chunks): Chunks {
-  /** The first bytes, while they are too few to tell. A complete line never waits. */
+  /** The first bytes, held until they are enough to detect a byte order mark. A complete line is never held. */
   let head: Buffer | undefined = Buffer.alloc(0)
   let convert = (bytes: Buffer | undefined): Buffer => bytes ?? Buffer.alloc(0)
   for await (let chunk of input) {

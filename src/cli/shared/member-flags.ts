@@ -66,7 +66,7 @@ export async function findEndpoint(args: ClientArguments): Promise<string> {
   return first !== undefined && other === undefined ? first : (await findVoter(args)).address
 }
 
-/** Like `findEndpoint`, but it takes this member only if no other one responds. A removed member may stop before it replies. */
+/** Like `findEndpoint`, but returns the member `id` only if no other responds: a removed member may stop before it replies. */
 export async function findEndpointBeside(args: ClientArguments, id: bigint): Promise<string> {
   if (endpointsOf(args).length === 1) return findEndpoint(args)
   let own: string | undefined
@@ -111,7 +111,7 @@ async function listMembers(
   return decodeMembersResponse(await member.call('/etcdserverpb.Cluster/MemberList', request))
 }
 
-/** A member may have URLs with and without TLS, and the login should travel as it does to the endpoints. */
+/** Returns a client URL of the member, preferably with TLS if the endpoints have it, so that the login stays protected. */
 export function clientUrlOf(args: ClientArguments, { clientUrls }: Member): string | undefined {
   const isSecure = endpointsOf(args).some((text) => endpointOf(args, text).isSecure)
   return clientUrls.find((url) => /^(?:https|unixs):/.test(url) === isSecure) ?? clientUrls[0]
@@ -141,7 +141,7 @@ export function loginOf(
   return name === undefined || password === undefined ? undefined : { name, password }
 }
 
-/** A URL has the default port of its scheme, and a bare host that of etcd. Errors: `flag-invalid`, `address-invalid`. */
+/** Parses one endpoint. A URL defaults to its scheme's port, a bare host to etcd's. Errors: `flag-invalid`, `address-invalid`. */
 export function endpointOf(
   args: ClientArguments,
   text: string,

@@ -31,7 +31,7 @@ export function byName(one: { readonly name: string }, other: { readonly name: s
   return one.name.localeCompare(other.name, 'en', { numeric: true })
 }
 
-/** Control characters are written out, because the line may have names from other clients. */
+/** Prints a line with control characters escaped, because it may have names from other clients. */
 export function printLine(text: string): void {
   print(`${shownText(Buffer.from(text))}\n`)
 }

@@ -23,7 +23,7 @@ export function bytesJson(name: string, bytes: Uint8Array | undefined): object {
 
 const fieldsWithoutValue = ['topic', 'partition', 'offset', 'timestamp', 'key', 'keyBase64', 'headers']
 
-/** Uses the fields that a producer can set, and ignores all others. Error: `invalid-argument`. */
+/** Parses a record. It uses the fields that a producer can set, and ignores all others. Error: `invalid-argument`. */
 export function recordFromJson(line: string): NewRecord {
   let fields: unknown
   try {
@@ -62,14 +62,14 @@ export function recordFromJson(line: string): NewRecord {
 function bytesFrom(fields: Record<string, unknown>, name: string): Uint8Array | undefined {
   const base64 = fields[`${name}Base64`] ?? undefined
   if (base64 !== undefined) {
-    // Node skips what it cannot decode.
+    // The text is checked first, because `Buffer.from` silently skips what is not base64.
     if (typeof base64 === 'string' && /^[\w+/\s-]*(?:={1,2}\s*)?$/.test(base64))
       return Buffer.from(base64, 'base64')
     throw new QuorateError('invalid-argument', `its ${name}Base64 is not base64`)
   }
   const text = fields[name] ?? undefined
   if (text === undefined) return undefined
-  // A program may leave an object as it is.
+  // A key or value that is not a string is stored as its JSON text.
   const content = typeof text === 'string' ? text : printJson(text)
   if (content.isWellFormed()) return utf8Encode(content)
   throw new QuorateError('invalid-argument', `its ${name} has half of a surrogate pair`)

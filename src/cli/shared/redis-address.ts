@@ -31,7 +31,7 @@ export async function findRedis(
   throw new QuorateError('connection-lost', failures.join('; '))
 }
 
-/** Those that `findRedis` tries. */
+/** Returns the addresses that `findRedis` tries. */
 export async function redisAddresses(args: ClientArguments, title: string): Promise<readonly RedisAddress[]> {
   const given = args.servers?.text ?? ''
   if (isRedisUrl(given)) return [redisAddress(args, { flag: 'endpoints', url: given, prefix: '', title })]

@@ -15,12 +15,12 @@ export type Answer =
   | boolean
   | { readonly pairs: readonly (readonly [Answer, Answer])[] }
   | { readonly push: readonly Answer[] }
-/** It yields when it needs more bytes. */
+/** A parser yields when it needs more bytes. */
 type Parser<Result> = Generator<void, Result, void>
 export type Command = readonly string[]
 
 export interface RedisAddress {
-  /** For messages. It has no password. */
+  /** The name of the server in messages. It contains no password. */
   readonly name: string
   readonly host: string
   readonly port: number
@@ -30,7 +30,7 @@ export interface RedisAddress {
   readonly timeoutMs: number
 }
 
-/** The longest line of a reply. Another protocol may never end one. */
+/** The limit for a line of a reply, because a server of another protocol may never end a line. */
 const lineSizeMax = 64 * 1024
 /** V8's longest string has a few bytes less than 512 MiB. */
 const stringSizeMax = 511 * 1024 * 1024
@@ -76,7 +76,7 @@ export class RedisConnection {
         : process
             .getBuiltinModule('node:tls')
             .connect({ host, port, ...name, ...tls, allowPartialTrustChain: true })
-    // The next read reports it.
+    // Errors are ignored here, because the next read reports them.
     this.#socket.setNoDelay(true).on('error', () => undefined)
     this.#chunks = this.#socket[Symbol.asyncIterator]()
   }

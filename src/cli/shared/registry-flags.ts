@@ -10,7 +10,7 @@ import {
 import { type ClientArguments, invalid } from './client-arguments.ts'
 import { endpointOf, endpointsOf, loginOf } from './member-flags.ts'
 
-/** That of `--schema-registry`, or of the endpoints. The password of `--user` goes only to them: a URL has its own. */
+/** Returns the registry of `--schema-registry`, or else of the endpoints. Only the endpoints get the password of `--user`. */
 export function clusterRegistry(args: ClientArguments, time: Time): RegistryCall {
   const url = args.text('schema-registry')
   if (url === undefined && args.servers !== undefined && args.servers.kind !== 'endpoints')
@@ -22,7 +22,7 @@ export function clusterRegistry(args: ClientArguments, time: Time): RegistryCall
   return awaitedCall({ addresses, login, tls: tlsOf(args, '') }, time)
 }
 
-/** That of `--from`, with the login and the TLS of the flags that begin so. */
+/** Returns the registry of `--from`, with the login and the TLS files of the `--from-` flags. */
 export function sourceRegistry(args: ClientArguments, time: Time): RegistryCall {
   const url = args.text('from')
   if (!url) throw invalid('--from is missing: the URL of a schema registry')
@@ -34,7 +34,7 @@ function tlsOf(args: ClientArguments, prefix: string): RemoteRegistry['tls'] {
   return () => ({ ...args.tlsFiles(prefix), allowPartialTrustChain: true })
 }
 
-/** The sockets of the client do not keep the command alive. */
+/** Returns a call that keeps the process alive while it is pending, which the sockets of the client do not. */
 function awaitedCall(registry: RemoteRegistry, time: Time): RegistryCall {
   const call = callOverHttp(registry)
   return (request) => {

@@ -6,7 +6,7 @@ export interface Servers {
   /** `endpoints` serve etcd's API, and tell the addresses of the other protocols. */
   readonly kind: 'endpoints' | 'brokers'
   readonly text: string
-  /** The environment variable that has them, if any. */
+  /** The environment variable that the addresses come from, if any. */
   readonly variable?: string
 }
 
@@ -22,7 +22,7 @@ interface TargetSources {
   readonly flag: (name: string) => string | undefined
   readonly variables: Variables
   readonly takesBrokers: boolean
-  /** It is called only if a context is needed, so a damaged file stops no other command. */
+  /** Reads the saved contexts. It is called only if a context is needed, so that a damaged file stops no other command. */
   readonly saved: () => Contexts
 }
 
@@ -60,7 +60,7 @@ export function chooseTarget(sources: TargetSources): Target {
   return { servers, defaults: defaultsOf(context, sources) }
 }
 
-/** A password belongs to its user, and a key to its certificate. */
+/** Returns the defaults from a context. Its password is dropped for another user, and its key for another certificate. */
 function defaultsOf(context: Context, { flag, variables }: TargetSources): Context {
   const { endpoints: _, brokers: __, ...defaults } = context
   const user = flag('user') ?? (variables.QUORATE_USER || undefined)

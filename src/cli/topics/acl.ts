@@ -11,7 +11,7 @@ import { aclNumbers } from '../../kafka/codec/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 
-/** The only name of the cluster among the resources. */
+/** The fixed name of the resource `cluster` in Kafka's ACLs. */
 const clusterName = 'kafka-cluster'
 
 export async function runList(client: KafkaClient, args: ClientArguments): Promise<void> {

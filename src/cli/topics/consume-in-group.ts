@@ -8,7 +8,7 @@ export interface GroupConsumer {
   readonly client: KafkaClient
   readonly group: string
   readonly topic: string
-  /** For partitions without a committed offset. */
+  /** Where to begin in partitions without a committed offset. */
   readonly start: Start
   readonly printer: RecordPrinter
 }

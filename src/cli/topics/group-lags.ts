@@ -15,7 +15,7 @@ interface ShareLag extends TopicPartition {
   readonly records: number | undefined
 }
 
-/** Groups that are read at once. */
+/** The number of groups that are read concurrently. */
 const batchSize = 32
 
 /**
@@ -48,7 +48,7 @@ export async function totalLags(
   return totals
 }
 
-/** A share group begins in a partition when a member first asks for it. Until then its settings give the lag. */
+/** Returns the lag of each partition. Where no member has fetched yet, it follows from `share.auto.offset.reset`. */
 export async function shareLags(
   client: KafkaClient,
   { name, partitions: shared }: ShareGroup,

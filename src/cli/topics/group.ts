@@ -106,7 +106,7 @@ export async function runReset(client: KafkaClient, args: ClientArguments): Prom
   else printTable(['TOPIC', 'PARTITION', 'COMMITTED'], positions.map(Object.values))
 }
 
-/** The group need not exist yet. Shows the settings that differ from the defaults. */
+/** Changes the settings of a group, which need not exist yet, and shows those that differ from the defaults. */
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
   const [name = '', ...settings] = args.names
   const changes = new Map<string, string | undefined>(settingsOf(settings))

@@ -31,7 +31,7 @@ export async function openKafkaClient(args: ClientArguments): Promise<KafkaClien
   })
 }
 
-/** The cluster tells whether its brokers have TLS. For those that the user names, any file for TLS turns it on. */
+/** Returns the brokers and whether they use TLS. The cluster advertises that; with `--brokers`, any TLS file turns it on. */
 async function findBrokers(
   args: ClientArguments,
   login: ClientLogin | undefined,
@@ -52,7 +52,7 @@ async function findBrokers(
   }
 }
 
-/** Error: `flag-invalid`. */
+/** Returns the SASL mechanism of `--sasl-mechanism`. Error: `flag-invalid`. */
 export function mechanismOf(args: ClientArguments): (typeof mechanisms)[number] {
   const text = args.text('sasl-mechanism') ?? 'SCRAM-SHA-256'
   const mechanism = mechanisms.find((known) => known === text.toUpperCase())
@@ -61,7 +61,7 @@ export function mechanismOf(args: ClientArguments): (typeof mechanisms)[number] 
   throw new QuorateError('flag-invalid', `--sasl-mechanism is "${text}"; there are ${known}`)
 }
 
-/** No password is on the command line, where other users of the machine could read it. */
+/** Returns the login, if any. The password never comes from an argument, which other users of the machine could read. */
 function loginOf(args: ClientArguments): ClientLogin | undefined {
   const user = args.text('user') ?? process.env.QUORATE_USER ?? ''
   if (user === '' && args.text('sasl-mechanism')?.toUpperCase() !== 'OAUTHBEARER') return undefined
@@ -74,7 +74,7 @@ function loginOf(args: ClientArguments): ClientLogin | undefined {
   return mechanism === 'PLAIN' ? passwordLogin(user, secret) : scramLogin(mechanism, user, secret)
 }
 
-/** Each has the form HOST:PORT, HOST or [IPV6]:PORT. Users also copy URLs from the server. Error: `address-invalid`. */
+/** Parses a list of HOST:PORT, HOST or [IPV6]:PORT. A scheme is ignored, because users copy URLs. Error: `address-invalid`. */
 export function brokersOf(list: string): readonly Address[] {
   return list.split(',').map((text) => {
     const url = URL.parse(`kafka://${text.trim().replace(/^[a-z_+]+:\/\//i, '')}`)

@@ -27,7 +27,7 @@ export async function runProduce(client: KafkaClient, args: ClientArguments): Pr
     }
     await producer.flush()
   } catch (error) {
-    // The lines before a wrong one are complete. If the producer itself has failed, this is the same error.
+    // The lines before an invalid one are still sent. If the producer itself has failed, `flush` throws the same error.
     await producer.flush()
     throw error
   } finally {

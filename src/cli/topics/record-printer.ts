@@ -8,7 +8,7 @@ import { recordDecoder } from './schema-registry.ts'
 const lineFeed = Buffer.from('\n')
 const tab = Buffer.from('\t')
 
-/** Prints as many records as wanted. */
+/** Prints records, up to the number in `--count`. */
 export class RecordPrinter {
   readonly #bytesOf: (record: ReceivedRecord) => readonly Uint8Array[]
   readonly #decode: ReturnType<typeof recordDecoder>
@@ -52,7 +52,7 @@ export class RecordPrinter {
   }
 }
 
-/** Values, or keys and values; or JSON. A pipe gets the exact bytes, and a terminal gets them as from `quorate get`. */
+/** Returns the formatter of records. A pipe gets the exact bytes, and a terminal gets them escaped as by `quorate get`. */
 function printer(args: ClientArguments): (record: ReceivedRecord) => readonly Uint8Array[] {
   const { isTTY } = process.stdout
   const json = isTTY ? shownJson : JSON.stringify

@@ -21,7 +21,7 @@ export function recordDecoder(
     }
     return {
       ...record,
-      // A key that is a binary number also begins with zeros.
+      // An undecodable key stays as it is: a binary number also begins with a zero byte, like the wire format.
       ...(key !== undefined && 'json' in key && { key: utf8Encode(key.json) }),
       ...(value !== undefined && { value: utf8Encode(value.json) }),
     }

@@ -13,7 +13,7 @@ function withoutUnit(name: string, value: string): string {
   const unit = name.split('.').find((word) => word === 'ms' || word === 'bytes')
   if (unit === undefined || !/\p{L}/u.test(value)) return value
   const number = (unit === 'ms' ? readDurationMs : readSize)(value.trim()) ?? -1
-  // A negative number means "no limit" to the server.
+  // A negative result is refused, because the server would take it for "no limit".
   if (number >= 0 && Number.isSafeInteger(number)) return String(number)
   const forms =
     unit === 'ms'

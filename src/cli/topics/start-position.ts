@@ -12,7 +12,7 @@ export function parseStart(text: string, nowMs: number): Start {
   throw new QuorateError('flag-invalid', `"${text}" is none of these: ${forms}`)
 }
 
-/** `Date` knows further forms, such as "March 1, 2026", but would turn February 30 into a day of March. */
+/** Parses a date. `Date` also knows forms such as "March 1, 2026", but accepts February 30, so the day is checked first. */
 function timeMsOf(text: string): number {
   const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
   if (day !== undefined && readZonedTime(day) === '') return Number.NaN

@@ -90,7 +90,7 @@ async function describe(client: KafkaClient, args: ClientArguments, name: string
       ...[replicas.join(','), inSync.join(',')],
     ]),
   )
-  // The ids of brokers follow neither the names of the nodes nor their order.
+  // The addresses are shown because broker ids match neither the names of the nodes nor their order.
   const ids = [...new Set(partitions.flatMap(({ replicas }) => replicas))].sort((one, other) => one - other)
   if (ids.length > 1)
     printLine(

@@ -40,7 +40,7 @@ type Settings = ReadonlyMap<string, string | undefined>
 interface PartitionState {
   readonly topic: string
   readonly partition: number
-  /** The next event. */
+  /** The offset of the next event to deliver. */
   readonly next: number
   readonly end: number
   readonly lag: number
@@ -66,7 +66,7 @@ export async function runCreate(client: KafkaClient, args: ClientArguments): Pro
   if (known.has('webhook.url'))
     throw new QuorateError('invalid-argument', `there is a webhook ${name} already`)
   await checkUnused(client, name)
-  // Nothing is delivered before the group has its position.
+  // The webhook starts paused, so that nothing is delivered before its group has its offsets.
   const settings = [
     ...settingsOf(args.texts('config')),
     ['webhook.topic', topic],
@@ -130,7 +130,7 @@ export async function runConfigure(client: KafkaClient, args: ClientArguments): 
   await describe(client, args, name)
 }
 
-/** Ends when no server delivers any more, so that the group can be reset. */
+/** Pauses a webhook, and waits until no server delivers for it, so that its group can be reset. */
 export async function runPause(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the webhook')
   await webhookSettings(client, name)
@@ -160,7 +160,7 @@ export async function runReplay(client: KafkaClient, args: ClientArguments): Pro
   else print(`dead letters of webhook ${name} that are delivered again: ${count}\n`)
 }
 
-/** The dead letters stay. */
+/** Deletes a webhook. Its dead letters stay. */
 export async function runDelete(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the webhook')
   await webhookSettings(client, name)
@@ -181,7 +181,7 @@ async function describe(
   const deadLetters = deadLetterTopic(name)
   const [partitions, dead] = await Promise.all([
     partitionStates(client, name, settings.get('webhook.topic') ?? ''),
-    // A webhook works without a permission for its dead letters, and its new secret is shown only here.
+    // A missing permission for the dead letters is no error: the webhook works without it, and a new secret is shown only here.
     partitionStates(client, deadLetters, deadLetters).catch((error: unknown) => {
       if (!isQuorateError(error, 'permission-denied')) throw error
       printMessage(`quorate: dead letters are not shown: ${error.message}\n`)
@@ -218,14 +218,14 @@ async function ownSettings(client: KafkaClient, name: string): Promise<Settings>
   return new Map(settings.filter(({ isOwn }) => isOwn).map((each) => [each.name, each.value]))
 }
 
-/** Error: `invalid-argument` if there is no such webhook. */
+/** Returns the settings of a webhook. Error: `invalid-argument` if there is no such webhook. */
 async function webhookSettings(client: KafkaClient, name: string): Promise<Settings> {
   const settings = await ownSettings(client, name)
   if (settings.has('webhook.url')) return settings
   throw new QuorateError('invalid-argument', `there is no webhook ${name}`)
 }
 
-/** Empty if there is no such topic. */
+/** Returns the backlog of a group in each partition of a topic, or an empty list if there is no such topic. */
 async function partitionStates(
   client: KafkaClient,
   group: string,
@@ -280,7 +280,7 @@ async function remove(client: KafkaClient, name: string): Promise<void> {
   }
 }
 
-/** The group of the webhook, and that of its replays if the user may see it. */
+/** Returns the consumer group of the webhook, and the group of its replays if the user may see that. */
 async function groupsOf(client: KafkaClient, name: string): Promise<readonly string[]> {
   try {
     await describeGroup(client, deadLetterTopic(name))
