@@ -17,7 +17,7 @@ export class ClientPort {
     return `127.0.0.1:${this.#port}`
   }
 
-  /** The port for the next run of the node. */
+  /** Returns the `listenAt` for one run of the node. All runs share the same port. */
   listenFor(life: Life): ListenAt {
     life.onEnd(() => {
       this.#run = undefined
@@ -62,7 +62,7 @@ export class ClientPort {
   }
 }
 
-/** While the node is paused, its sockets report nothing, and what clients send stays in the buffers of the system. */
+/** Holds back the events of a socket while the node is paused. What clients send then stays in the kernel's buffers. */
 function passThrough(life: Life, socket: Socket): void {
   const emit = socket.emit.bind(socket)
   let isHeld = false

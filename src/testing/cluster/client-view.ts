@@ -6,7 +6,7 @@ import type { Client } from '../../sdk/recipes/index.ts'
  * call connects again.
  */
 export class ClientView {
-  /** Connects with its first call. */
+  /** A proxy for the current client, which connects with its first call. */
   readonly client: Client
   readonly #endpoints: () => readonly string[]
   #present: Client | undefined

@@ -3,7 +3,7 @@ import { createNodeTime } from '../../base/platform/index.ts'
 import type { Life } from './life.ts'
 
 /**
- * More time than this cannot pass between two looks at the clock. It has a timer that looks more often, so a longer gap means
+ * The clock advances by at most this between two readings. A timer reads it more often, so a longer gap means
  * that the process stood still: at a breakpoint, in a long computation, or because the machine was busy. All nodes stood still
  * with it, and must not conclude that the others are dead.
  */
@@ -17,8 +17,8 @@ const delayMsMax = 2 ** 31 - 1
  * The monotonic clock of all nodes of a cluster. It stands still while the process does.
  *
  * Its timers can hurry: they fire early, while the clock itself does not change. In a cluster without disks, everything happens
- * within a few turns of the event loop. So an election, which counts ticks, need not wait for real time to pass, and leases,
- * which the clock measures, lose none of theirs.
+ * within a few turns of the event loop. So an election, which counts ticks, need not wait for real time, and leases, which read
+ * the clock, lose no time.
  */
 export class ClusterClock {
   #lookedMs = performance.now()
@@ -36,7 +36,6 @@ export class ClusterClock {
     return this.#nowMs
   }
 
-  /** The clock is no longer used. */
   stop(): void {
     clearInterval(this.#looks)
   }
@@ -64,7 +63,7 @@ export class ClusterClock {
     let leftMs = msMax
     const step = (): void => {
       leftMs -= hurryStepMs
-      // Several calls together do not make it faster.
+      // Concurrent calls share the step, so that timers hurry no faster with several.
       this.#aheadMs += hurryStepMs / this.#hurriers
       for (const timer of [...this.#timers]) timer.check()
       if (leftMs > 0) next = setImmediate(step)
@@ -114,7 +113,7 @@ class ClusterTimer {
   }
 }
 
-/** For a node that has crashed, so much time passes at once. So whatever is left of it gives up its waits. */
+/** The clock of a crashed node jumps ahead by this time, so that its remaining code gives up its waits. */
 const afterlifeMs = 3_600_000
 
 /** The time of one node. `skewMs` returns how far its wall clock is ahead of the cluster's. */
@@ -130,7 +129,7 @@ export function createMemberTime(
     wallMs: () => wallMs() + (testClock?.offsetMs ?? 0) + skewMs(),
     ...(testClock !== undefined && { testClock }),
     startTimer(delayMs, callback) {
-      // Something that runs between the end of the timer and its callback can still cancel it.
+      // During a pause, a timer can be cancelled after it has fired and before its callback runs.
       let isCancelled = false
       const run = (): void => {
         if (!isCancelled) callback()

@@ -22,7 +22,7 @@ import { readAdvance, readSettings, type Settings } from './settings.ts'
 import { ClusterState } from './state.ts'
 import { WallClock } from './wall-clock.ts'
 
-/** Limit of the time that a start may skip. */
+/** The most time by which timers may hurry during a start or a close. */
 const hurryMsMax = 30_000
 const leaderTimeoutMs = 10_000
 const topicsTimeoutMs = 10_000
@@ -134,13 +134,13 @@ class RunningCluster implements TestCluster {
     await this.#calls.track(this.#wallClock.advance(readAdvance(ms, options)))
   }
 
-  /** Only a leader deletes keys. A new one reads the wall clock by itself. */
+  /** Waits until the records and keys have expired that are due after a jump. Only the leader's keys count: it deletes them. */
   async #expire(skippedMs: number, late: AbortSignal): Promise<void> {
     await Promise.all(this.#members.map((member) => member.followWallClock(skippedMs)))
     while ((await this.#leader()).hasOverdueKeys) await sleep(1, undefined, { signal: late })
   }
 
-  /** Delays also end in a queue without workers. No jump has to stop for them, because nobody sees when they do. */
+  /** Reports the nodes as busy while delayed jobs are due. It asks for no stop of the clock: only a worker would notice one. */
   async #lookAtJobs(): ReturnType<ClockFollower['look']> {
     const isDue = await (await this.#leader()).hasDueJobs()
     return isDue ? { busy: 'delayed jobs are still becoming due' } : { nextMs: Number.POSITIVE_INFINITY }
@@ -185,7 +185,7 @@ class RunningCluster implements TestCluster {
   async crash(node: NodeChoice, options?: unknown): Promise<void> {
     refuseOptions('cluster.crash', options)
     const ended = this.#chosen('crash', node).crash()
-    // In memory, what is left of the node disturbs nobody.
+    // In memory there is no need to wait: the remaining code of the node shares no files with its next run.
     if (!this.#isInMemory) await this.#calls.track(ended)
   }
 
@@ -197,7 +197,7 @@ class RunningCluster implements TestCluster {
     const start = member.start().then((server) => topicsReady([server], [member.broker]))
     const hasMajority = this.#members.filter(({ isUp }) => isUp).length > this.#members.length / 2
     if (hasMajority) await this.#calls.track(start)
-    // `status` of the node reports a failure.
+    // Without a majority, the start is not awaited. The node's `status` reports a failure.
     else start.catch(() => undefined)
   }
 
@@ -263,7 +263,7 @@ class RunningCluster implements TestCluster {
     await this.#resetClients()
     this.#calls.assertOpen()
     for (const member of this.#members) void member.crash()
-    // Clients that were used since then are connected to the old state.
+    // Reset the clients again: a call since the first reset has connected them to the old nodes.
     await Promise.all([this.#resetClients(), this.start(saved)])
   }
 
@@ -301,7 +301,7 @@ class RunningCluster implements TestCluster {
   }
 }
 
-/** With fake timers, the start would never end. Those of Jest and Vitest have a clock, those of node:test are bound methods. */
+/** Throws if timers are faked, because the start would never end. Jest's and Vitest's have `clock`, node:test's are bound. */
 function requireRealTimers(): void {
   for (const [name, timer] of Object.entries({ setTimeout, setImmediate })) {
     if (!('clock' in timer) && !timer.name.startsWith('bound #')) continue
@@ -309,9 +309,7 @@ function requireRealTimers(): void {
   }
 }
 
-/**
- * An old leader that is cut off still believes that it leads, so a majority has to confirm it. A paused node does not respond.
- */
+/** Whether the member leads. A majority has to confirm it, because a leader that is cut off still believes that it leads. */
 async function leads({ server, isPaused }: Member): Promise<boolean> {
   if (server === undefined || isPaused) return false
   const confirmed = server.node.group.confirmLeadership({ timeoutMs: confirmMs }).then(

@@ -23,7 +23,7 @@ export interface TestClusterOptions {
 export interface AdvanceOptions {
   /** The shortest jump of the clock. With `Infinity` it jumps once, as if all workers had been down meanwhile. Default: 1. */
   readonly stepMs?: number | undefined
-  /** The real time that the work of one moment may take. Default: 30,000. */
+  /** The limit in real time for the work that is due after each jump. Default: 30,000. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -46,7 +46,7 @@ export interface TestNode {
   readonly broker: string
   /** "redis://host:port" for Redis clients. It never changes. */
   readonly redisUrl: string
-  /** For clients of Confluent's schema registry. It never changes. */
+  /** The URL for clients of Confluent's schema registry. It never changes. */
   readonly schemaRegistryUrl: string
   /** A client that talks to this node only. */
   readonly client: Client
@@ -89,7 +89,7 @@ export interface TestCluster {
    * to it, is held back.
    */
   isolate(node: NodeChoice, direction?: 'both' | 'sent' | 'received'): void
-  /** Ends all cuts. */
+  /** Reconnects all isolated nodes. */
   heal(): void
   /** The node does nothing until `resume`, or for `ms` milliseconds, like a stopped process. */
   pause(node: NodeChoice, ms?: number): void

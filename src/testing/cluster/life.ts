@@ -7,14 +7,14 @@ export class Life {
   readonly #onEnd = new Set<() => void>()
   #isPaused = false
   #isOver = false
-  /** Ends a pause with a limit. */
+  /** The timer that ends a pause of limited length. */
   #timer: NodeJS.Timeout | undefined
 
   get isPaused(): boolean {
     return this.#isPaused
   }
 
-  /** The node is dead for everybody else. Its remaining code may run to its end. */
+  /** True once the node is dead for everybody else. Its remaining code may still run to its end. */
   get isOver(): boolean {
     return this.#isOver
   }
@@ -24,7 +24,7 @@ export class Life {
     else callback()
   }
 
-  /** Until `resume`, or for `ms` milliseconds. The last call decides. */
+  /** Pauses until `resume`, or for `ms` milliseconds. A later call replaces the limit. */
   pause(ms?: number): void {
     if (this.#isOver) return
     this.#isPaused = true

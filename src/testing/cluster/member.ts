@@ -36,7 +36,7 @@ export interface MemberOptions {
   readonly calls: Calls
 }
 
-/** From one start of the node to its end. */
+/** One run of the node, from a start to its end. */
 interface Run {
   readonly life: Life
   readonly storage: Storage
@@ -58,7 +58,7 @@ export class Member implements TestNode {
   #failure: unknown
   readonly #client = new ClientView(() => [this.endpoint])
   readonly versions: Versions
-  /** How far the wall clock is ahead. */
+  /** How far the node's wall clock is ahead of the cluster's. */
   skewMs = 0
 
   constructor(options: MemberOptions) {
@@ -113,7 +113,7 @@ export class Member implements TestNode {
     return this.server.status()
   }
 
-  /** A paused node neither gets a request nor responds. After a crash, a response would acknowledge a lost write. */
+  /** Runs a Redis request. A pause delays it, and a crash drops its reply, which could acknowledge a lost write. */
   async #runRedis(words: readonly string[], signal: AbortSignal): ReturnType<Server['runRedis']> {
     const { life, server } = this.#run ?? {}
     if (life === undefined || server === undefined)
@@ -183,12 +183,12 @@ export class Member implements TestNode {
     return this.#run === undefined ? this.#left : this.#run.storage.image()
   }
 
-  /** Resolves when nothing of the last run is left. In memory, nobody has to wait for that. */
+  /** Crashes the node, and resolves when its remaining code has ended. In memory, nobody has to wait for that. */
   async crash(): Promise<void> {
     const run = this.#run
     if (run === undefined) return
     this.#run = undefined
-    // In one turn: whatever the node does from here on is lost, so nobody may hear of it.
+    // The image and the cut are in one turn: whatever the node does after the image is lost, so nobody may hear of it.
     this.#left = run.storage.image()
     run.life.end()
     run.server?.node.fail(crashed(this.name))

@@ -70,7 +70,7 @@ export class PeerNetwork {
   }
 
   #listen(station: Station, address: Address, accept: Accept): Listener {
-    // Otherwise it would take the place of the next run.
+    // A crashed run must not replace the listener of the next run.
     if (station.life.isOver) throw new QuorateError('cancelled', 'this node has crashed')
     const listener = { station, accept }
     this.#listeners.set(address.host, listener)
@@ -81,7 +81,7 @@ export class PeerNetwork {
     return { address, close: async () => close() }
   }
 
-  /** An attempt across a cut waits for its end, because after a failed one the node would pause for up to two seconds. */
+  /** Connects to a node. Across a cut it waits for the heal: after a failure, the node would back off for up to two seconds. */
   #connect(from: Station, host: string): Promise<Connection> {
     if (from.life.isOver) return Promise.reject(new QuorateError('connect-failed', 'this node has crashed'))
     return new Promise((resolve, reject) => {
@@ -134,9 +134,9 @@ class PeerConnection implements Connection {
   readonly #arrived: (Uint8Array | undefined)[] = []
   #isReading = true
   #isBlocked = false
-  /** This side has ended the connection, or knows that the other one has. */
+  /** True once this side has ended the connection, or knows that the other one has. */
   #isOver = false
-  /** Written, and not read by the other side. */
+  /** Bytes that were written, and not yet read by the other side. */
   bufferedBytes = 0
 
   constructor(network: PeerNetwork, station: Station, remote: string) {
@@ -191,7 +191,7 @@ class PeerConnection implements Connection {
     setImmediate(() => this.#station.life.deliver(() => this.#closed(reason)))
   }
 
-  /** Everything arrives in order, because all of it takes one turn or waits for the same cut. */
+  /** Sends bytes or the end. They arrive in order, because each piece takes one turn or waits for the same cut. */
   #send(piece: Uint8Array | undefined): void {
     const other = this.#other
     if (other === undefined) return

@@ -45,7 +45,7 @@ export function storageInMemory(image?: StorageImage): Storage {
     const close = opened.close.bind(opened)
     opened.close = () => {
       const closing = close()
-      // The content can still be read.
+      // `crash` returns a readable copy of the closed store, so that `image` still works.
       backend = opened.crash()
       return closing
     }

@@ -39,7 +39,7 @@ export class WallClock implements TestClock {
     return () => void this.#followers.delete(follower)
   }
 
-  /** Calls at the same time add up. Errors: `timeout`, and those of the nodes. */
+  /** Advances the clock. Concurrent calls run one after the other. Errors: `timeout`, and those of the nodes. */
   advance(advance: Advance): Promise<void> {
     const done = this.#last.then(() => this.#advance(advance))
     this.#last = done.catch(() => undefined)
@@ -55,7 +55,7 @@ export class WallClock implements TestClock {
     }
   }
 
-  /** Lets all happen that is due afterwards, and resolves with the time of the next work. */
+  /** Moves the clock, waits for all work that is then due, and resolves with the time of the next work. */
   async #jump(
     jumpMs: number,
     { timeoutMs, advancedMs }: { timeoutMs: number; advancedMs: number },
@@ -69,7 +69,7 @@ export class WallClock implements TestClock {
       state.late.abort()
     }, timeoutMs)
     const catchUp = async (): Promise<number> => {
-      // A job must not see a key that has expired before its time.
+      // Workers wake only after keys have expired, so that no job sees a key whose TTL has passed.
       await this.#catchUpNodes(jumpMs, state.late.signal).finally(() => this.#wakeSleepers())
       for (;;) {
         const seen = await this.#look()
@@ -87,7 +87,7 @@ export class WallClock implements TestClock {
     moved.abort()
   }
 
-  /** Work that begins during the look may be for a follower that has looked already. */
+  /** Asks all followers for their next work. It reports busy if work began meanwhile, which an earlier answer may have missed. */
   async #look(): ReturnType<ClockFollower['look']> {
     const begunCount = (): number => [...this.#followers].reduce((sum, each) => sum + each.begunCount, 0)
     const before = begunCount()

@@ -45,11 +45,11 @@ export const verbs: readonly Verb[] = Object.keys(nodesOf) as Verb[]
 export interface Action {
   readonly verb: Verb
   readonly nodes: readonly string[]
-  /** The key, and the value. */
+  /** The arguments after the nodes: the key, and for some verbs a value and a number. */
   readonly words: readonly string[]
 }
 
-/** Undefined if the text is no action on these nodes. */
+/** Returns undefined if the text is not a valid action on these nodes. */
 export function parseAction(text: string, nodes: readonly string[]): Action | undefined {
   const [verb = '', ...rest] = text.split(' ')
   if (!isVerb(verb)) return undefined

@@ -17,7 +17,7 @@ const actionsMax = 200
 const timeMsMax = 3_600_000
 const seedMax = 0xffff_ffff
 
-/** `refused` has the parts that say nothing. */
+/** Parses a fragment. `refused` has its parts that could not be parsed. */
 export function readAddress(fragment: string): SceneAddress & { readonly refused: readonly string[] } {
   const [scene = '', ...parts] = fragment.replace(/^#/, '').split(';')
   const actions: TimedAction[] = []

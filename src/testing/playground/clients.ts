@@ -35,14 +35,14 @@ export interface Call {
 export interface ClientsSetup {
   readonly callMs: number
   nowMs(): number
-  /** A client has got its response, an error, or nothing at all. */
+  /** Called when a client has got its response or an error, or has lost its connection. */
   ended(text: string): void
 }
 
 /** The clients of all nodes. Each request has a client of its own. */
 export class Clients {
   readonly calls: Call[] = []
-  /** The keys that were written, the first one first. */
+  /** The keys that were written, in the order of their first write. */
   readonly keys: Set<string> = new Set()
   readonly #setup: ClientsSetup
   readonly #leases = new Map<string, LeaseId>()
@@ -79,7 +79,7 @@ export class Clients {
     }
   }
 
-  /** The program of this node has ended, and with it the connections of its clients. */
+  /** Fails the pending calls to a node whose program has ended. */
   disconnected(name: string): void {
     for (const call of this.calls) {
       if (call.node !== name || call.outcome !== undefined) continue
@@ -108,7 +108,7 @@ export class Clients {
         }
       }
     }
-    // The stream may not be read while it reports that it has something.
+    // The stream must not be read inside its own callback, so the read follows in a promise job.
     const stream = core.openWatchStream(() => void Promise.resolve().then(tell))
     const flags = { previous: false, noPut: false, noDelete: false, progressNotify: false, fragment: false }
     stream.create({ key: utf8Encode(key), rangeEnd: emptyBytes, startRevision: 0, watchId: 0, ...flags })
@@ -130,7 +130,7 @@ export class Clients {
     return `the lease of ${key} has ${seconds} s again.`
   }
 
-  /** A request with a number. A retry with the same number gets the first response. */
+  /** Writes with a request number in a session. A retry with the same number gets the first response. */
   async #writeOnce(running: RunningNode, key: string, value: string, request: number): Promise<string> {
     if (running.core.lease(sessionId, running.nowMs()) === undefined) {
       await this.#propose(running, { kind: 'leaseGrant', id: sessionId, ttlSeconds: usualLeaseSeconds })

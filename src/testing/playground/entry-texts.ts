@@ -11,7 +11,7 @@ export class EntryTexts {
     for (const entry of entries) this.#texts.set(keyOf(entry), textOfEntry(entry))
   }
 
-  /** Empty for entries without a command of a client. */
+  /** Returns the text of an entry. It is empty for entries without a command of a client. */
   textOf(place: { readonly index: number; readonly term: number }): string {
     return this.#texts.get(keyOf(place)) ?? ''
   }

@@ -8,7 +8,7 @@
  * - sentence: what has just happened, in plain words.
  *
  * Invariants
- * 1. Scene, seed and actions define everything that happens. How often and how fast it is looked at changes nothing.
+ * 1. Scene, seed and actions define everything that happens. The frame rate and the speed of the page change nothing.
  * 2. Nothing here decides anything for a node. The picture comes from the nodes and from the bytes that they send.
  * 3. A test checks the claim of each scene.
  *

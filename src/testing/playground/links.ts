@@ -4,11 +4,11 @@ import type { SendingConnection } from './message-watcher.ts'
 import { progressOf, type ShownMessage, type TravellingMessage } from './messages.ts'
 import { timing } from './node.ts'
 
-/** The part of their way after which a cut holds the messages that are sent later. */
+/** A cut link holds new messages at this fraction of their way. */
 const cutAt = 0.36
-/** Messages that a cut link holds, in each direction. Others are not shown any more, first those without a text. */
+/** The most messages that a cut link shows in each direction. Beyond it, those without a text are dropped first. */
 const heldMax = 4
-/** They wait one behind the other. */
+/** The distance between held messages, as a fraction of the way. */
 const heldGap = 0.08
 
 /**
@@ -27,7 +27,7 @@ export class Links {
     readonly network: SimulatedNetwork
     readonly nodes: readonly string[]
     readonly random: SeededRandom
-    /** The message has reached its node. */
+    /** Called when a message has reached its node. */
     arrived(message: TravellingMessage): void
   }) {
     const { network, nodes, random, arrived } = setup

@@ -14,7 +14,7 @@ export type SeeMessage = (to: string, message: PeerMessage, connection: SendingC
 const messageBytesMax = 1024 * 1024
 
 /**
- * Returns the same network, and tells `see` what the program sends to its peers. A node sends its messages only on connections
+ * Returns the same network, and tells `see` what the node sends to its peers. A node sends its messages only on connections
  * that it has opened itself.
  */
 export function watchMessages(network: Network, see: SeeMessage): Network {
@@ -66,5 +66,5 @@ function watchConnection(
   }
 }
 
-/** Sender and receiver are known from the connection, by their host names. */
+/** A dummy route for the decoder. Sender and receiver are known by the host names of the connection. */
 const unknownRoute: { from: NodeId; to: NodeId } = { from: 0n, to: 0n }

@@ -22,9 +22,9 @@ export interface ShownMessage {
   readonly kind: MessageKind
   /** Its payload, in a few characters. */
   readonly text: string
-  /** 0: it has none. */
+  /** The Raft term, or 0 if the message has none. */
   readonly term: number
-  /** A vote that is only asked for, so that nobody changes the term in vain. */
+  /** True for a pre-vote, which asks for votes without raising the term. */
   readonly isPreVote: boolean
 }
 
@@ -36,9 +36,9 @@ export interface TravellingMessage extends ShownMessage {
   sentMs: number
   /** When it arrives if nothing stops it. */
   arrivesMs: number
-  /** The part of its way, 0 to 1, at which it began or continued. */
+  /** The fraction of its way, 0 to 1, that it had covered at `sentMs`. */
   begin: number
-  /** The part of its way at which a cut link holds it. Undefined: nothing holds it. */
+  /** The fraction of its way at which a cut link holds it, if one does. */
   heldAt: number | undefined
 }
 

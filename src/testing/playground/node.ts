@@ -24,7 +24,7 @@ export interface NodeSetup {
   readonly scheduler: Scheduler
   readonly network: SimulatedNetwork
   readonly random: SeededRandom
-  /** Entries after which a snapshot is written and the log is shortened. */
+  /** The number of entries after which a snapshot is written and the log is shortened. */
   readonly snapshotEntries: number
   readonly sees: SeeMessage
   writes(write: LogWrite): void
@@ -48,7 +48,7 @@ export class PlaygroundNode {
   #store: MemoryBackend | undefined
   /** The clock of the program that has opened the store. */
   #time: Time | undefined
-  /** Counts the lives, so that the end of an old one is not taken for that of the present one. */
+  /** Counts the runs of the program, so that a late result or failure of an old run is ignored. */
   #life = 0
   #running: RunningNode | undefined
   /** The last state of a program that has ended. */
@@ -170,7 +170,7 @@ export class PlaygroundNode {
     return { node, core, nowMs }
   }
 
-  /** The store outlives the program, and a power cut takes from it what was not durable. */
+  /** Opens the store. It outlives the program, and loses what was not durable. */
   #openStore(time: Time): MemoryBackend {
     this.#time = time
     const schedule = async (finish: () => void): Promise<void> => {

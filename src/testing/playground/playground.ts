@@ -11,15 +11,15 @@ import { type MessageKind, shownMessage, type TravellingMessage } from './messag
 import { PlaygroundNode, valueOfKey } from './node.ts'
 import { type Sentence, sentenceOfAction, sentenceOfRole } from './sentences.ts'
 
-/** More entries than any scene has. */
+/** A snapshot interval that no scene reaches. */
 const neverMany = 1_000_000
-/** Longer stories are told without their beginning. */
+/** The number of sentences to keep. Older ones are dropped. */
 const sentencesMax = 500
 
 export interface PlaygroundOptions {
   readonly nodes: number
   readonly seed: number
-  /** Entries after which a node writes a snapshot and shortens its log. */
+  /** The number of entries after which a node writes a snapshot and shortens its log. */
   readonly snapshotEntries?: number | undefined
   /** How long clients wait. */
   readonly callMs?: number | undefined
@@ -38,7 +38,7 @@ export interface ShownNode {
   readonly condition: 'runs' | 'starts' | 'frozen' | 'off'
   readonly role: Role
   readonly term: number
-  /** Undefined if the node knows none. */
+  /** The name of the leader, or undefined if the node knows none. */
   readonly leader: string | undefined
   readonly commitIndex: number
   /** The log on the disk begins after this index. */
@@ -46,7 +46,7 @@ export interface ShownNode {
   readonly lastIndex: number
   /** The newest entries, oldest first. */
   readonly entries: readonly ShownEntry[]
-  /** How long it has heard nothing of a leader, as a part of the longest election timeout. */
+  /** How long it has not heard from a leader, as a fraction of the longest election timeout. */
   readonly silence: number
 }
 
@@ -67,7 +67,7 @@ export class Playground {
   /** The nodes that voted for a candidate in its present term. */
   readonly #votes = new Map<string, { readonly term: number; readonly from: Set<string> }>()
   readonly #heardMs = new Map<string, number>()
-  /** The last term in which a message of a node came too late. */
+  /** For each node, the last term for which the rejection of its stale message was told. */
   readonly #outdated = new Map<string, number>()
   readonly #released = new Map<string, number>()
   /** Index and term of the committed entries, which are the same everywhere. A node keeps only the newest ones in memory. */
@@ -84,7 +84,7 @@ export class Playground {
       callMs,
       nowMs: () => scheduler.now,
       ended: (text) => {
-        // The commit came before the response.
+        // Look first, so that the commit is told before the response.
         this.#look()
         this.#tell('write', text)
       },
@@ -323,7 +323,7 @@ export class Playground {
     }
   }
 
-  /** Notices what no message and no log line tells. */
+  /** Tells the commits and log truncations, which no message and no log line shows. */
   #look(): void {
     this.links.settle(this.nowMs)
     for (const name of this.names) {

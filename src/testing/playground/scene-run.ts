@@ -10,7 +10,7 @@ export interface TimedAction {
 }
 
 const warmUpStepMs = 10
-/** How often a step that waits for something looks again. Fixed times, so that each run of a scene finds the same. */
+/** The interval at which a waiting step checks its condition. It is fixed, so that each run of a scene is the same. */
 const lookEveryMs = 10
 const warmUpMsMax = 20_000
 

@@ -1,12 +1,12 @@
 /** A scene: what happens to a cluster at which time, and what to watch for. */
 export interface Scene {
-  /** Also the name of its page in docs/patterns, and the fragment of its address. */
+  /** The name of the scene, of its page in docs/patterns, and of the fragment in its URL. */
   readonly name: string
   readonly title: string
   /** The claim of the scene. */
   readonly watchFor: string
   readonly nodes: 3 | 5
-  /** Entries after which a node writes a snapshot. Default: never. */
+  /** The number of entries after which a node writes a snapshot. Default: never. */
   readonly snapshotEntries?: number
   /** How long clients wait for a response. */
   readonly callMs?: number
@@ -18,7 +18,7 @@ export interface Scene {
 /**
  * The first step begins when the cluster has a leader and nothing is left to do. Beside n1, n2 and so on, a step names the
  * `leader` of that moment and the others, `follower1` to `follower4`. These names stay with the nodes, whoever leads later.
- * `now-leader` leads when the step is done. In `say`, names are in braces.
+ * `now-leader` is the node that leads when the step runs. In `say`, names are in braces.
  */
 export interface Step {
   /** Time since the step before. */
@@ -27,7 +27,7 @@ export interface Step {
   readonly waitsFor?: 'leader' | 'new-leader'
   /** The hint for the viewer from now on. */
   readonly say?: string
-  /** As in action.ts. */
+  /** Actions in the syntax of action.ts. */
   readonly actions?: readonly string[]
 }
 

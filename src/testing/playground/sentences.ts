@@ -14,14 +14,14 @@ export interface RoleFacts {
   readonly role: Role
   readonly before: Role
   readonly term: number
-  /** Why, in the words of raft. */
+  /** The cause of the change, as module raft logs it. */
   readonly cause: string
   /** Votes of this term for the node, with its own. */
   readonly votes: number
   readonly nodes: number
 }
 
-/** Undefined if the change needs no words. */
+/** Returns the sentence about a change of role, or undefined if the change is not worth one. */
 export function sentenceOfRole(facts: RoleFacts): string | undefined {
   const { name, role, before, term, cause, votes, nodes } = facts
   if (role === 'pre-candidate') {

@@ -1,7 +1,7 @@
 import { maybePlaces } from '../../base/io/index.ts'
 import { strikes } from './faults/index.ts'
 
-/** A rare state that the simulation should reach. A promise that was never at risk proves nothing. */
+/** A rare state that the simulation should reach. A check proves nothing about a state that never occurs. */
 export interface Mark {
   /** A log event of the servers, or a name that the simulation counts. */
   readonly name: string

@@ -83,7 +83,7 @@ export function simulateWith(
   return new Run(seed, startServer, options, undefined, createWorkload).execute()
 }
 
-/** The promise that `simulateTwice` checks. */
+/** The name of the guarantee that `simulateTwice` checks. */
 export const repeats = 'a seed repeats'
 
 /** Runs the seed twice. Different digests are a violation. */
@@ -114,7 +114,7 @@ class Run {
   readonly #topics: TopicLoad | undefined
   readonly #shared: RedisLoad | undefined
   readonly #consistent: ConsistentLoad | undefined
-  /** They finish in this order. */
+  /** The workloads, in the order in which they finish. */
   readonly #workloads: Workload[] = []
   readonly #violations: Violation[] = []
   #leasePeace: LeasePeace | undefined
@@ -208,7 +208,7 @@ class Run {
     this.#operator?.stop()
     this.#cluster.heal()
     const healedAt = scheduler.now
-    // The load continues while the cluster heals: agreement must not need silence.
+    // The load continues while the cluster heals, because nodes must also reach agreement under load.
     await scheduler.run(Math.min(2_000, this.#options.healMs / 4))
     for (const client of clients) client.stop()
     for (const browser of this.#browsers) browser.rest()

@@ -1,4 +1,4 @@
-/** The buttons: those of the film, and those for what the viewer has chosen in the picture. */
+/** The buttons: those for playback, and those for the node or link that the viewer has selected. */
 
 import { type ComponentChild, h } from 'preact'
 import type { Playground } from '../index.ts'
@@ -57,7 +57,7 @@ function speedView(player: Player): ComponentChild {
   )
 }
 
-/** The client asks the leader, or anybody else who runs. */
+/** The button for a write. It goes to the leader, or else to any node that runs. */
 function writeButton(player: Player, playground: Playground): ComponentChild {
   const runs = (name: string): boolean => playground.show(name, 0).condition === 'runs'
   const node = playground.leader ?? playground.names.find(runs)

@@ -1,4 +1,4 @@
-/** The logs of all nodes, one below the other, so that equal places stand in one column. */
+/** The logs of all nodes, one below the other, with one column for each index. */
 
 import { type ComponentChild, h } from 'preact'
 import type { Playground, ShownEntry, ShownNode } from '../index.ts'

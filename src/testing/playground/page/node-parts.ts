@@ -1,6 +1,4 @@
-/**
- * The functions of Node that the server code needs in a browser, too. tools/build.mjs puts them in the place of Node's own.
- */
+/** The parts of Node's `Buffer` and `process` that the server code needs in a browser. tools/build.mjs injects them. */
 import type { Latin1Methods } from '../../../base/util/index.ts'
 
 declare global {
@@ -37,8 +35,8 @@ const ticksInTurnMax = 500
 let ticks = 0
 
 /**
- * Node calls back when no promise job is left. A browser cannot tell, and a task of its own for each tick would wait for the
- * screen. So this waits for more jobs than there can be.
+ * Replaces `process.nextTick`, which the scheduler uses to wait until no promise job is left. A browser cannot tell, and a task
+ * of its own for each tick would wait for the screen. So this waits for more jobs than there can be.
  */
 const nextTick = (callback: () => void): void => {
   if (++ticks % ticksInTurnMax === 0) {

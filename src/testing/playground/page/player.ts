@@ -16,7 +16,7 @@ export const speeds = [
   { factor: 0.25, text: '4 times slower' },
   { factor: 1, text: 'as fast as it is' },
 ] as const
-/** After a pause of the page, the cluster goes on where it was. */
+/** The most real time that one frame counts, so that the cluster does not jump after a pause of the page. */
 const frameMsMax = 100
 /** A single step ends with the next sentence, or after this time. */
 const stepMsMax = 100
@@ -36,12 +36,12 @@ export class Player {
   #isBusy = false
   #lastFrameMs = 0
 
-  /** Time of the picture. */
+  /** The simulated time of the current picture. */
   get shownMs(): number {
     return (this.run?.playground.nowMs ?? 0) + this.#fraction
   }
 
-  /** Differs whenever something else is to be seen. */
+  /** A fingerprint that changes whenever the picture does. */
   get state(): string {
     const { run, isPlaying, speed, notice, scene, shownMs, seed } = this
     return [
@@ -88,7 +88,7 @@ export class Player {
     })
   }
 
-  /** The same scene with other random numbers. */
+  /** Restarts the scene with the next seed. */
   reseed(): void {
     this.#address = { scene: this.scene.name, seed: this.seed + 1, actions: [] }
     this.#showAddress()
@@ -121,7 +121,7 @@ export class Player {
     })
   }
 
-  /** To be called for each picture. */
+  /** Advances the simulation. Call it for each animation frame. */
   frame(realMs: number): void {
     const passedMs = Math.min(frameMsMax, realMs - this.#lastFrameMs)
     this.#lastFrameMs = realMs
@@ -146,7 +146,7 @@ export class Player {
     history.replaceState(undefined, '', writeAddress(this.#address))
   }
 
-  /** One thing after the other, because each of them lets simulated time pass. */
+  /** Queues an action. Actions run one after the other, because each lets simulated time pass. */
   #do(act: () => Promise<void>): void {
     this.#isBusy = true
     const work = this.#work.then(act).catch((error: unknown) => {

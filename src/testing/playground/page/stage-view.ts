@@ -12,7 +12,7 @@ import {
 
 const width = 460
 const height = 392
-/** Nothing is drawn there. */
+/** The empty margin at the left and right, which the view box cuts off. */
 const margin = 40
 const centre = { x: width / 2, y: 218 }
 const ringRadius = 148
@@ -22,7 +22,7 @@ const laneOffset = 5
 /** How long the response to a client stays beside its node. */
 const answerMs = 500
 const termColours = 6
-/** Where a message is drawn that does not move: nearer to its receiver, which shows its direction. */
+/** With reduced motion, messages are drawn at this fraction of their way, which shows their direction. */
 const stillAt = 0.62
 
 interface Point {
@@ -37,7 +37,7 @@ export interface StageOptions {
   /** Simulated time, with the fraction of a millisecond that makes movement smooth. */
   readonly nowMs: number
   readonly choice: Choice | undefined
-  /** Messages do not move. */
+  /** True if the viewer prefers reduced motion, so that messages do not move. */
   readonly isStill: boolean
   choose(choice: Choice): void
 }
@@ -73,7 +73,7 @@ export function stageView(options: StageOptions): ComponentChild {
   )
 }
 
-/** Messages that do not move would cover each other. Those with a text say more. */
+/** Picks one message for each direction, preferably with a text, because messages that do not move would cover each other. */
 function oneForEachWay(messages: Iterable<TravellingMessage>): TravellingMessage[] {
   const chosen = new Map<string, TravellingMessage>()
   for (const message of messages) {
@@ -255,7 +255,7 @@ export function messageShape(kind: MessageKind, text: string): ComponentChild {
   return [h('rect', { x: -half, y: -7, width: 2 * half, height: 14, rx }), h('text', { y: 3.5 }, text)]
 }
 
-/** A place on the way between two nodes, on the right side as seen by the message. */
+/** Returns the point at `progress` between two nodes, shifted to the right of the direction of travel. */
 function onLane({ from, to }: { readonly from: Point; readonly to: Point }, progress: number): Point {
   const start = towards(from, to, nodeRadius)
   const end = towards(to, from, nodeRadius)

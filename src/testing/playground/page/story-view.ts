@@ -6,7 +6,7 @@ import type { Player } from './player.ts'
 import { messageShape } from './stage-view.ts'
 
 const sentencesShown = 14
-/** A moment is shown again from a little before. */
+/** A replay of a moment begins this long before it. */
 const leadMs = 60
 
 export function storyView(player: Player, { playground, nowMs }: SceneRun): ComponentChild {

@@ -4,9 +4,9 @@ export const forbiddenWritePromise = 'no write succeeds that an acknowledged cha
 
 export type Protocol = 'etcd' | 'kafka' | 'redis'
 
-/** An acknowledged change after which nobody allows these writes again. */
+/** An acknowledged change that forbids a user's writes for the rest of the run. */
 export interface Prohibition {
-  /** Undefined: clients without a login. */
+  /** The user, or undefined for clients without a login. */
   readonly user: string | undefined
   readonly protocols: readonly Protocol[]
   readonly change: string
@@ -27,7 +27,7 @@ export interface AccessHistory {
   readonly writes: AcceptedWrite[]
 }
 
-/** A write that was sent before the acknowledgement may succeed. */
+/** Reports accepted writes that were sent after their prohibition was acknowledged. Earlier ones may succeed. */
 export function checkAccess({ prohibitions, writes }: AccessHistory): Violation[] {
   return writes.flatMap(({ user, protocol, node, sentAt }) =>
     prohibitions

@@ -3,8 +3,8 @@
  * order of calls that did not overlap. A call is a whole transaction or script, so this is linearizability of the database.
  * Rounds share no key, and each is searched by itself.
  *
- * The search alone finds every fault but those of messages. Before it, the log of a round gives the common ones their names: it
- * is a list to which calls only append, each a value of its own.
+ * The search finds every fault except those of Pub/Sub messages. To name common faults, the round's log is checked first: it is a
+ * list to which each call appends a unique value.
  */
 import { partitionCalls, searchLinearization, type TimedCall } from './check-linearizable.ts'
 import {

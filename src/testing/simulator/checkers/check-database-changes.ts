@@ -13,27 +13,27 @@ export type DatabaseChange =
 /** The two databases that change. */
 export const changedDatabases: readonly [number, number] = [1, 2]
 
-/** Each key is written once. */
+/** The write of a key. Each key is written once. */
 export interface KeyWrite {
   readonly key: string
   readonly database: number
   readonly calledAt: number
   readonly answeredAt: number
-  /** It has got `OOM`. */
+  /** True if the write got the error `OOM`. */
   readonly isRefused: boolean
 }
 
 /** The database of each key. */
 export type SeenKeys = ReadonlyMap<string, number>
 
-/** The time from the acknowledgement of a change until the operator began to look. No other change was under way. */
+/** The time from the acknowledgement of a change until the operator began to read all keys. No other change was under way. */
 export interface DatabasePhase {
   readonly change: DatabaseChange
   readonly since: number
   readonly until: number
-  /** The last change of the settings was acknowledged, and has lifted the limit. */
+  /** True if the last change of the settings was acknowledged and has lifted the memory limit, so nothing may be evicted. */
   readonly keepsAll: boolean
-  /** The last look. Undefined if anything but this change may have removed or moved keys since. */
+  /** The keys at the previous read. Undefined if anything but this change may have removed or moved keys since. */
   readonly before: SeenKeys | undefined
   readonly after: SeenKeys
 }

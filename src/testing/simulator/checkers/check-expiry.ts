@@ -3,7 +3,7 @@ import type { Violation } from './history.ts'
 /** Something with a TTL that nobody renews. Times are in milliseconds, from one clock that all clients share. */
 export interface ExpiringItem {
   readonly name: string
-  /** `lease`: one of etcd. `deadline`: a lease of the SDK's option `ttlSeconds`, or a Redis key. */
+  /** `lease`: an ordinary etcd lease. `deadline`: a lease of the SDK's option `ttlSeconds`, or a Redis key. */
   readonly kind: 'lease' | 'deadline'
   readonly ttlMs: number
   /** Start and end of the call that created it. */

@@ -5,7 +5,7 @@ export const groupPromises = {
   configured: 'a share group begins and locks by the settings that were acknowledged',
 } as const
 
-/** Each has a larger number than all before it. */
+/** An acknowledged offset commit. Each has a larger `number` than all before it. */
 export interface AcknowledgedCommit {
   readonly group: string
   readonly number: number
@@ -18,7 +18,7 @@ export interface GroupDeletion {
   readonly group: string
   readonly calledAt: number
   readonly answeredAt: number
-  /** When the operator began to read its offset, and the number of the commit that it found. 0: none. */
+  /** When the operator began to read the group's offset. `seen` is the number of the commit that it found, or 0. */
   readonly lookedAt: number
   readonly seen: number
 }
@@ -28,7 +28,7 @@ export interface ShareBeginning {
   readonly group: string
   readonly reset: 'earliest' | 'latest'
   readonly lockMs: number
-  /** Undefined: it got no record. */
+  /** The record that the fetch got, if any. */
   readonly delivered: { readonly offset: number; readonly count: number; readonly lockMs: number } | undefined
 }
 

@@ -9,7 +9,7 @@ export const groupPromises = {
   forward: 'the members of a consumer group do not set a committed offset back',
 } as const
 
-/** Each member begins with the committed offset of a partition, and only reads on from there. */
+/** Checks the three promises. It assumes that each member starts at the committed offset and only reads forward. */
 export function checkGroupMembers(
   generations: readonly MemberGeneration[],
   offsets: readonly OffsetCall[],

@@ -6,10 +6,10 @@ export const handoverPromises = {
   returns: 'a cured node leads again',
 } as const
 
-/** A time in which nodes were sick, and nothing else was wrong. So every healthy voter could keep up. */
+/** A period in which nodes were degraded, and nothing else was wrong. So every healthy voter could keep up. */
 export interface SickSpell {
   readonly cause: string
-  /** Undefined: all nodes alike. */
+  /** The degraded node, or undefined if all nodes were degraded alike. */
   readonly node: string | undefined
   readonly fromAt: number
   readonly untilAt: number
@@ -17,7 +17,7 @@ export interface SickSpell {
   readonly handoverMsMax: number
   /** From `untilAt` on, it may take this long to get its groups back. */
   readonly returnMsMax: number
-  /** Of each group. */
+  /** The most new leaders that each group may have, during the period and after it. */
   readonly electionsMax: { readonly during: number; readonly after: number }
 }
 
@@ -27,11 +27,11 @@ export interface SeenLeader {
   readonly group: number
   readonly node: string
   readonly term: number
-  /** The group has a preferred leader, and so returns to it. */
+  /** True if the group has a preferred leader, to which it returns. */
   readonly isSpread: boolean
 }
 
-/** `seen` is in the order of time. It begins with the leaders before the spell, and lasts until they could have returned. */
+/** `seen` is in the order of time. It begins with the leaders before the period, and lasts until they could have returned. */
 export function checkHandover(spell: SickSpell, seen: readonly SeenLeader[]): Violation[] {
   const { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax } = spell
   const about = `${cause} at ${node ?? 'all nodes'} from ${fromAt.toFixed(0)} until ${untilAt.toFixed(0)}`

@@ -12,7 +12,7 @@ export const impatientPromises = {
 /** A write of a client that numbers its writes upwards, also those that it repeats. */
 export interface NumberedWrite {
   readonly number: number
-  /** Writes with the same one were pipelined. Undefined: the protocol promises no order. */
+  /** Writes on the same connection were pipelined. Undefined if the protocol promises no order. */
   readonly connection: string | undefined
   isAcknowledged: boolean
 }
@@ -96,7 +96,7 @@ export function checkProduceOutcomes(outcomes: readonly ProduceOutcome[]): Viola
       violations.push({ promise: impatientPromises.fatal, facts })
     }
     if (typeof result === 'string') continue
-    // A retried batch has the offset of its first attempt.
+    // Idempotent producers are exempt, because a retried batch gets the offset of its first attempt.
     if (!isIdempotent && last !== undefined && result.baseOffset < last.baseOffset) {
       const facts = `${place}: batch ${last.batch} is at ${last.baseOffset}, and batch ${batch} at ${result.baseOffset}`
       violations.push({ promise: impatientPromises.order, facts })

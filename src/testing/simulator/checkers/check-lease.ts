@@ -14,7 +14,7 @@ export interface LeaseRecord {
   revokedAt: number | undefined
   /** Times at which any call learned that the lease does not exist. */
   readonly goneAt: number[]
-  /** The times in all responses about this lease. */
+  /** The remaining and granted times in all responses about this lease. */
   readonly told: { readonly remainingMs: number; readonly grantedMs: number }[]
 }
 

@@ -56,7 +56,7 @@ export function searchLinearization<State, Input, Output>(
   return new Search(model, calls, stepsMax).run()
 }
 
-/** Each call that was executed ahead lowers the rank of a position as much as this many passed returns raise it. */
+/** In the rank of a position, each call that was executed ahead of its return costs as much as this many passed returns earn. */
 const beyondWeight = 2
 
 /** A state of the search: the calls executed so far, and the state of the model after them. */
@@ -244,7 +244,7 @@ class Search<State, Input, Output> {
 class TriedPositions {
   readonly #needed = new Map<string, PlaceSet[]>()
 
-  /** Returns false if the position was reached with a subset of `needed`. The others can still be executed from there. */
+  /** Records a position. Returns false if it was already reached with a subset of `needed`, which leaves more calls to use. */
   addUnlessCovered(position: string, needed: PlaceSet): boolean {
     const others = this.#needed.get(position)
     if (others === undefined) this.#needed.set(position, [needed])

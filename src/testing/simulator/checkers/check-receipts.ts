@@ -1,6 +1,6 @@
 import type { Violation } from './history.ts'
 
-/** A job whose add was acknowledged before the next one was sent. The empty key is none. */
+/** A job whose add was acknowledged before the next one was sent. `key` is empty if it has none. */
 export interface OrderedJob {
   readonly id: string
   readonly key: string

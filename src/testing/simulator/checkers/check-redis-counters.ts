@@ -9,7 +9,7 @@ export const counterPromises = {
 /** With more increments of unknown outcome, only the range of the sum is checked. */
 const unknownMax = 16
 
-/** Checks counters that all members may increment without asking. */
+/** Checks counters that all members may increment without coordination. */
 export function checkRedisCounters({
   amounts,
   final,

@@ -9,10 +9,10 @@ export const itemPromises = {
   lives: 'Redis data: a key does not end before its time',
 } as const
 
-/** So much later than the clock of the run a key may end: the clocks of members can be wrong. */
+/** A key may expire this much later than by the clock of the run, because the clocks of members can be wrong. */
 const clockErrorMsMax = 6_000
 
-/** Checks the items of sets, and keys that end. */
+/** Checks the members of sets, and keys with a TTL. */
 export function checkRedisItems({
   items,
   sessions,

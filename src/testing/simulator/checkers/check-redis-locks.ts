@@ -11,7 +11,7 @@ type Owning = Extract<AgreedCall['request'], { owner: string }>
 
 const searchStepsMax = 200_000
 
-/** The owner of a key; empty: nobody. */
+/** A model whose state is the owner of a key, or '' if it has none. */
 const ownerModel: SequentialModel<string, Owning, AgreedCall['output']> = {
   initial: '',
   key: (owner) => owner,
@@ -46,7 +46,7 @@ function owningOf({ request, calledAt, returnedAt, output }: AgreedCall) {
   return [{ input: request, calledAt, answer }]
 }
 
-/** Requests without a reply may have taken the numbers that nobody got. */
+/** Checks that a counter gives each number once, in real-time order. Requests without a reply may explain gaps. */
 function checkNumbers(counter: string, calls: readonly AgreedCall[]): Violation[] {
   const report = (facts: string): Violation[] => [
     { promise: agreedPromises.numbers, facts: `${counter}: ${facts}` },

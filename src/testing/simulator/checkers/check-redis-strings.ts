@@ -21,7 +21,7 @@ interface Moment {
 }
 
 /**
- * Checks places whose last write wins. A call replaces everything that its member certainly had when it began. So each member
+ * Checks last-write-wins registers. A call replaces everything that its member certainly had when it began. So each member
  * shows its clients what they have written there, and causes come before their effects. Of writes without knowledge of each
  * other, any may win.
  */
@@ -75,7 +75,7 @@ function checkPlace(register: string, calls: readonly TextCall[], final: FinalDa
   return violations
 }
 
-/** Calls come before returns of the same moment: then neither knows of the other. */
+/** Returns the starts and returns of calls by time. Starts come before returns of the same moment, so such calls overlap. */
 function momentsOf(calls: readonly TextCall[]): Moment[] {
   const moments = calls.flatMap((call): Moment[] => [
     { at: call.calledAt, isCall: true, call },

@@ -15,16 +15,16 @@ export interface AcknowledgedWrite {
   readonly answeredAt: number
 }
 
-/** The time from the acknowledgement of a change until the operator began to look at the topic. No other change was under way. */
+/** The time from the acknowledgement of a change until the operator began to read the topic. No other change was under way. */
 export interface Phase {
   readonly since: number
   readonly until: number
-  /** Undefined: the change deleted the topic. */
+  /** The topic as the operator found it, or undefined if the change deleted it. */
   readonly topic: SeenTopic | undefined
 }
 
 export interface SeenTopic {
-  /** Its settings delete no record. */
+  /** True if its settings delete no record. */
   readonly keepsAll: boolean
   /** Where the partitions began just after the acknowledgement. */
   readonly firstStarts: readonly number[]

@@ -19,7 +19,7 @@ export function checkTopicTransactions({ transactions = [], sent, polls }: Topic
     sent.flatMap(({ producer, values }) => values.map((value) => [value, byName.get(producer)] as const)),
   )
   const violations: Violation[] = []
-  /** These go first, because they say the most. */
+  /** Violations of atomicity. They are reported first, because they say the most. */
   const torn: Violation[] = []
   /** For each transaction, what the first response with one of its records showed. */
   const shown = new Map<SentTransaction, { readonly isRead: boolean; readonly place: string }>()

@@ -22,7 +22,7 @@ export const topicPromises = {
 /** One batch, with all its retries. */
 export interface SentBatch {
   readonly producer: string
-  /** The producer numbers its batches and retries each one until it is answered. Others send a batch once. */
+  /** True if the producer numbers its batches and retries each until it is answered. Other producers send a batch once. */
   readonly isNumbered: boolean
   readonly partition: number
   readonly values: readonly string[]
@@ -48,7 +48,7 @@ export type BatchOutcome =
 
 export interface SeenRecord {
   readonly offset: number
-  /** For the end of a transaction, `markerValue`. */
+  /** The value, or the result of `markerValue` for a transaction marker. */
   readonly value: string
 }
 
@@ -67,7 +67,7 @@ export interface Poll {
   readonly returnedAt: number
   /** Undefined: the server said that the partition does not have this offset. */
   readonly records: readonly SeenRecord[] | undefined
-  /** Those that a consumer of committed records gives to its program. Undefined: it wants all. */
+  /** The records that a read-committed consumer delivers. Undefined for a consumer that reads uncommitted records. */
   readonly committed?: readonly SeenRecord[] | undefined
 }
 
@@ -83,9 +83,9 @@ export interface OffsetCall {
   readonly group: string
   readonly partition: number
   readonly calledAt: number
-  /** -1: a lookup found none. */
+  /** The offset, or -1 if a lookup found none. */
   offset: number
-  /** Undefined: the group has no members. */
+  /** The member that commits. Undefined if the group has no members. */
   readonly committer?: Committer | undefined
   outcome:
     | { readonly kind: 'answered'; readonly returnedAt: number }
@@ -97,7 +97,7 @@ export interface Deletion {
   readonly partition: number
   readonly offset: number
   readonly calledAt: number
-  /** Otherwise it may happen now, later or never. */
+  /** If false, the deletion may happen now, later or never. */
   isAnswered: boolean
 }
 
@@ -119,15 +119,13 @@ export interface LinkedRecord {
 }
 
 export interface TopicHistory {
-  /** In the order in which each producer created them. */
+  /** The batches, in the order in which each producer created them. */
   readonly sent: readonly SentBatch[]
-  /** Without duplicates: the first server that had a record, and every one that had another value there. */
+  /** Each record as the first server had it, and again for each server that had another value at its offset. */
   readonly stored: readonly StoredRecord[]
   readonly polls: readonly Poll[]
   readonly offsets: readonly OffsetCall[]
-  /** Default: none. */
   readonly deletions?: readonly Deletion[]
-  /** Default: none. */
   readonly transactions?: readonly SentTransaction[]
   /** The partitions that members of consumer groups got. Default: none. */
   readonly generations?: readonly MemberGeneration[]
@@ -142,7 +140,7 @@ export interface TopicHistory {
 
 const markerStart = 'end of a transaction'
 
-/** The end of a transaction has an offset like a record. Clients do not show it to programs. */
+/** Returns the value that stands for a transaction marker. A marker has an offset, but clients do not show it to programs. */
 export function markerValue(offset: number, isCommitted: boolean): string {
   return `${markerStart} at ${offset}: ${isCommitted ? 'committed' : 'aborted'}`
 }
@@ -234,7 +232,7 @@ function checkOrder(sent: readonly SentBatch[], offsets: ReadonlyMap<string, num
   const lasts = new Map<string, { readonly value: string; readonly offset: number }>()
   const missing = new Map<string, string>()
   for (const { producer, isNumbered, values } of sent) {
-    // A plain producer sends the next batch before the last one is answered, on another connection if that has broken.
+    // Only numbered producers keep their order. A plain one may send a batch on a new connection before the last is answered.
     if (!isNumbered) continue
     for (const value of values) {
       const offset = offsets.get(value)

@@ -12,7 +12,7 @@ export const workerPromises = {
 export interface JobTrial {
   /** The requests and their servers. */
   readonly story: string
-  /** Of the worker that has asked again. `none`: there was none, or it got an error that promises no effect. */
+  /** What the second worker got. `none`: there was no such worker, or it got an error that promises no effect. */
   second: 'none' | 'job' | 'timeout' | 'waiting' | 'unknown'
   /** By how much a timeout came early, beyond what clocks explain. */
   earlyMs: number

@@ -1,4 +1,4 @@
-/** A reply without what a model cannot foresee, such as the ids of a stream. */
+/** A reply, without the parts that a model cannot predict, such as the ids of a stream. */
 export type AtomicValue = string | number | null | readonly AtomicValue[]
 export type AtomicCommand = readonly string[]
 
@@ -13,18 +13,18 @@ export interface ConsistentHistory {
 
 /** One command, a transaction or a script. */
 export interface AtomicCall {
-  /** All its keys begin with this. A round has few calls, so that a search through their orders ends. */
+  /** The prefix of all its keys. A round has few calls, so that a search through their orders ends. */
   readonly round: string
   /** The client, its server and the form of the request. */
   readonly origin: string
   readonly commands: readonly AtomicCommand[]
-  /** It has an effect only while the key has this value. */
+  /** For WATCH: the call has an effect only while the key has this value. */
   readonly watched?: { readonly key: string; readonly value: AtomicValue }
   /** Calls of one pipeline take effect in the order of their positions. */
   readonly pipeline?: { readonly name: string; readonly position: number }
-  /** A read after READONLY may show any state that was committed before its reply. */
+  /** True for a read after READONLY, which may show any state that was committed before its reply. */
   readonly mayBeStale?: boolean
-  /** It began after all other calls of its round had ended. */
+  /** True if it began after all other calls of its round had ended. */
   readonly isFinal?: boolean
   readonly calledAt: number
   outcome: AtomicOutcome

@@ -17,7 +17,7 @@ export const dataModel: AtomicModel<Readonly<Data>> = {
   step: (before, { commands, watched, pipeline }, replies) => {
     if (watched !== undefined && (before[watched.key] ?? null) !== watched.value) return undefined
     const data = { ...before }
-    // A client that was told OUTCOMEUNKNOWN must expect the effect at any later time.
+    // Only answered calls must keep the pipeline's order: after OUTCOMEUNKNOWN, the effect may come at any later time.
     if (pipeline !== undefined && replies !== undefined) {
       if (Number(data[pipeline.name] ?? -1) > pipeline.position) return undefined
       data[pipeline.name] = pipeline.position
@@ -27,7 +27,7 @@ export const dataModel: AtomicModel<Readonly<Data>> = {
   },
 }
 
-/** A blocking command is its last attempt: the one that succeeded, or one that found nothing. */
+/** Executes a command on `data`. A blocking command counts as its last attempt, which succeeded or found nothing. */
 function execute(data: Data, command: AtomicCommand): AtomicValue {
   const [name, key = '', argument = ''] = command
   const listAt = (at: string): readonly AtomicValue[] => (data[at] ?? []) as readonly AtomicValue[]
@@ -111,7 +111,7 @@ export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
   return {
     initial: { ...free, takenAtMs: 0 },
     key: ({ owner, takenAtMs }) => `${owner} ${takenAtMs}`,
-    // A call that finds no owner may be the first to see that the lock has ended.
+    // A call that finds no owner is not a read: it may be the first to see that the lock has expired.
     isRead: ({ commands }, [reply]) => commands[0]?.[0] !== 'RELEASE' && reply !== null,
     step: (lock, { commands, calledAt, outcome }, replies) => {
       const [name, , owner = '', , , , ttl] = commands[0] ?? []
@@ -138,7 +138,7 @@ export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
   }
 }
 
-/** The time of a database may run 0.5 % fast after a failover. An expiry is later by what the time gains until then. */
+/** Whether the expiry fits the TTL. A database's time may run 0.5 % fast after a failover, and expiries allow for that. */
 function isExpiryOf(ttlMs: number, takenAtMs: number, expiresAtMs: number): boolean {
   const gainMs = expiresAtMs - takenAtMs - ttlMs
   return gainMs >= 0 && gainMs <= Math.ceil(ttlMs / 200)

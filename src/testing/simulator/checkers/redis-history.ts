@@ -21,7 +21,7 @@ export interface FinalData {
 }
 
 export interface SharedCall {
-  /** The data of one member. A member that lost its data has another copy when it returns. */
+  /** The replica that served the call. A member that lost its data is another replica when it returns. */
   readonly copy: string
   readonly calledAt: number
   /** Undefined if the outcome is unknown. */
@@ -44,7 +44,7 @@ export interface AmountCall extends SharedCall {
   readonly sum: number | undefined
 }
 
-/** Each item is added to the set once at most. */
+/** An add or removal of a set member. Each item is added at most once. */
 export interface ItemCall extends SharedCall {
   readonly kind: 'add' | 'remove'
   readonly item: string
@@ -52,10 +52,10 @@ export interface ItemCall extends SharedCall {
   readonly hasRemoved: boolean | undefined
 }
 
-/** A key that is written once, and ends. */
+/** The write of a key with a TTL. Each key is written once. */
 export interface SessionCall extends SharedCall {
   readonly key: string
-  /** Undefined: longer than any run. */
+  /** The TTL, or undefined if it is longer than any run. */
   readonly lifeMs: number | undefined
 }
 
@@ -66,7 +66,7 @@ export interface AgreedCall extends SharedCall {
     | { readonly kind: 'take'; readonly owner: string }
     /** Removes the key if it belongs to `owner`. */
     | { readonly kind: 'release'; readonly owner: string }
-    /** Counts on. */
+    /** Increments a counter. */
     | { readonly kind: 'next' }
   /** `take`: the owner before, or null. `release`: whether the key was removed. `next`: the number. */
   readonly output: string | number | boolean | null | undefined

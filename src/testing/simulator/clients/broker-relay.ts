@@ -4,7 +4,7 @@ import { apiKeys } from '../../../kafka/codec/index.ts'
 
 /** What a relay does to the requests of one program and to their responses. */
 export interface RelayFaults {
-  /** The response that `host` gives in place of its own, from all earlier ones to the same request. The oldest is first. */
+  /** Picks the response that `host` gives in place of its own, from all earlier ones to the same request, oldest first. */
   stale?<Response>(host: string, earlier: readonly Response[]): Response | undefined
   /** How long the next request or response is held up, with all that follows it on its connection. */
   delayMs?(): number
@@ -14,7 +14,7 @@ export interface RelayFaults {
   readonly hidesTopicIds?: boolean
 }
 
-/** By request, without its number. Relays share it, so a program can get a response that is older than all it has seen. */
+/** Earlier responses by request, without its correlation id. Relays share it, so a program can get one older than all it saw. */
 export type EarlierResponses = Map<string, Uint8Array[]>
 
 export interface RelaySetup {
@@ -23,7 +23,7 @@ export interface RelaySetup {
   readonly faults: RelayFaults
 }
 
-/** Any broker answers these from its own view of the cluster, which may be old. All others go to a leader. */
+/** The APIs that any broker answers from its own view of the cluster, which may be stale. All others go to a leader. */
 const staleKeys: readonly number[] = [apiKeys.metadata, apiKeys.findCoordinator]
 const metadataVersionWithoutIds = 9
 /** Positions in a frame. */
@@ -50,7 +50,7 @@ class Relay implements Connection {
   readonly #setup: RelaySetup
   readonly #requests: Direction
   readonly #responses: Direction
-  /** The requests without a response, by their number. */
+  /** The requests without a response, by correlation id. */
   readonly #asked = new Map<number, Uint8Array>()
   #isClosed = false
 

@@ -8,7 +8,7 @@ export interface ConsistentClientSetup {
   readonly scheduler: ClientTime
   readonly random: SeededRandom
   readonly thinkMs: number
-  /** Keys with a TTL may be evicted, so it takes no locks. */
+  /** If true, the client takes no locks, because keys with a TTL may be evicted. */
   readonly avoidsLocks?: boolean
   /** Connects to any server. Undefined if that fails. */
   readonly connect: () => Promise<ConsistentSession | undefined>
@@ -45,7 +45,7 @@ export class ConsistentClient {
       ...[this.#single, this.#single, this.#atomic, this.#atomic, this.#pipeline, this.#pop, this.#watch],
       ...[this.#read, this.#readStale, this.#large, this.#lock, this.#lock, this.#consume, this.#leave],
     ]
-    // Clients that lack some actions do the others more often.
+    // Each client gets a random subset of the actions, and so does those more often.
     const some = all.filter(
       (action) => setup.random.chance(0.7) && !(setup.avoidsLocks && action === this.#lock),
     )
@@ -180,7 +180,7 @@ export class ConsistentClient {
     noteLeft(session.host, key)
   }
 
-  /** Undefined unless the command succeeds. */
+  /** Returns the reply to one command, or undefined unless it succeeds. */
   async #ask(
     session: ConsistentSession,
     round: string,

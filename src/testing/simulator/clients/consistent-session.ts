@@ -37,7 +37,7 @@ end
 if ARGV[2] == 'abort' then return {('x'):rep(2e7), ('x'):rep(2e7)} end
 return replies`
 
-/** The first arguments of the script, in turn. */
+/** The first two arguments of the script. Calls use these in turn. */
 const scriptKinds = ['0 end', '1 end', '0 end', '1 abort', '0 end', '4 end', '0 end', '1 end']
 const tooLargeReply = 'ERR The script was ended because its reply has more than 32 MiB'
 
@@ -63,7 +63,7 @@ export class ConsistentSession {
     return false
   }
 
-  /** The reply to a read that is not recorded. Undefined if the connection ends. */
+  /** Returns the reply to a read that is not recorded, or undefined if the connection ends. */
   async read(command: AtomicCommand): Promise<AtomicValue | undefined> {
     const [reply] = (await this.#send([command])) ?? []
     return reply === undefined ? undefined : this.#valueOf(command, plainOf(reply))
@@ -124,7 +124,7 @@ export class ConsistentSession {
     }
   }
 
-  /** Undefined if the connection ends before the last reply. */
+  /** Sends requests and returns their replies, or undefined if the connection ends before the last one. */
   async #send(requests: readonly AtomicCommand[]): Promise<Reply[] | undefined> {
     try {
       return await Promise.all(requests.map((args) => this.connection.call(args, this.#setup.patienceMs)))
@@ -159,7 +159,7 @@ function wireCommandOf(command: AtomicCommand): AtomicCommand {
   return name === 'SET' && largeKey.test(key) ? [name, key, value.padEnd(largeBytes)] : command
 }
 
-/** An error inside a reply is its text after a minus sign. No model expects one. */
+/** Converts a reply for the model. A nested error becomes its text after a minus sign, which no model expects. */
 function plainOf(reply: Reply): AtomicValue {
   if (Array.isArray(reply)) return reply.map(plainOf)
   if (typeof reply === 'string' || typeof reply === 'number' || reply === null) return reply

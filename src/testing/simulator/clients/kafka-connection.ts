@@ -28,7 +28,7 @@ const prefixBytes = 4
 
 /** A client's connection to one server, through the simulated network. It can have several requests under way. */
 export class KafkaConnection {
-  /** Differs for all connections of one client. */
+  /** A name that is unique among the connections of one client. */
   readonly name: string
   readonly #scheduler: ClientTime
   readonly #connection: Connection
@@ -64,9 +64,7 @@ export class KafkaConnection {
     return this.#isClosed
   }
 
-  /**
-   * Error `connection-lost`: it is unknown whether the server did it. A late response ends the connection, as in real clients.
-   */
+  /** Sends a request. After `connection-lost` its outcome is unknown. A timeout closes the connection, as in real clients. */
   call<Request, Response>(
     call: KafkaCall<Request, Response>,
     request: Request,

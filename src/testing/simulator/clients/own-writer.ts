@@ -6,7 +6,7 @@ import type { RedisConnection } from './redis-connection.ts'
 export const ownWrites =
   'Redis data: while all replicas respond, a client sees its own writes, also with sharding'
 
-/** They are in different slots, so a node serves some and forwards the others. */
+/** The keys of one client. They are in different slots, so a node serves some and forwards the others. */
 const keyCount = 8
 const replyMsMax = 6_000
 

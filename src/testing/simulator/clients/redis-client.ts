@@ -16,7 +16,7 @@ import { redisPort } from './redis-servers.ts'
 /** A server that Redis clients can reach. */
 export interface RedisMember {
   readonly host: string
-  /** The name of its data. */
+  /** The name of its replica, as in `SharedCall`. */
   readonly copy: string
 }
 
@@ -35,13 +35,13 @@ export interface RedisClientSetup {
   readonly network: Network
   readonly random: SeededRandom
   readonly members: () => readonly RedisMember[]
-  /** The name of the data on which a request has run. Call it before the request, and its result after the reply. */
+  /** Finds the replica on which a request has run. Call it before the request, and call its result after the reply. */
   readonly traceCopy: (member: RedisMember) => () => string
   readonly records: RedisRecords
   readonly thinkMs: number
   /** The first request of each connection. It fails until the user exists. */
   readonly login?: readonly string[] | undefined
-  /** Sends the requests that a majority decides. They can take long, so others go on without them. */
+  /** If true, the client sends only requests that a majority decides. They can take long, so other clients send none. */
   readonly asksMajority: boolean
 }
 
@@ -63,7 +63,7 @@ export const releaseScript =
 /** A call and its reply. Without a reply, the outcome is unknown. */
 interface Performed extends SharedCall {
   readonly reply: Reply | undefined
-  /** It certainly had no effect. */
+  /** True if the call certainly had no effect. */
   readonly isRefused: boolean
 }
 
@@ -117,7 +117,7 @@ export class RedisClient {
     }
   }
 
-  /** A request that the member executes alone. */
+  /** Sends a random request that the member executes alone. */
   async #act(): Promise<void> {
     const { random } = this.#setup
     const action = random.between(0, 10)
@@ -172,7 +172,7 @@ export class RedisClient {
     records.sessions.push({ ...call, key, lifeMs: seconds === undefined ? undefined : 1_000 * seconds })
   }
 
-  /** A request that a majority decides. */
+  /** Sends a random request that a majority decides. */
   async #agree(): Promise<void> {
     const { random } = this.#setup
     if (random.chance(0.3)) {

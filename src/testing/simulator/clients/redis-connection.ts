@@ -14,7 +14,7 @@ const connectTimeoutMs = 1_000
 export class RedisConnection {
   /** What was published to the channels of its subscription. */
   readonly messages: string[] = []
-  /** `close` sends a FIN after all requests, instead of a reset. */
+  /** If true, `close` sends a FIN after all requests, instead of a reset. */
   halfCloses = false
   readonly #scheduler: ClientTime
   readonly #connection: Connection
@@ -42,7 +42,7 @@ export class RedisConnection {
     return this.#isClosed
   }
 
-  /** Error `connection-lost`: it is unknown whether the server did it. A late reply ends the connection. */
+  /** Sends a request. After `connection-lost` its outcome is unknown. A timeout closes the connection. */
   call(args: readonly string[], timeoutMs: number): Promise<Reply> {
     if (this.#isClosed) return Promise.reject(new QuorateError('connection-lost', 'the connection is closed'))
     return new Promise((resolve, reject) => {

@@ -10,7 +10,7 @@ const replyMsMax = 6_000
 /** The data of one member: the contents of each key as strings. */
 export type Contents = ReadonlyMap<string, readonly string[]>
 
-/** Undefined if the member replies with an error. Error `connection-lost`. */
+/** Reads all keys of a member. Returns undefined if it replies with an error. Error `connection-lost`. */
 export async function readContents(connection: RedisConnection): Promise<Contents | undefined> {
   const keys = listOf(await connection.call(['KEYS', '*'], replyMsMax))?.sort()
   if (keys === undefined) return undefined
@@ -18,7 +18,7 @@ export async function readContents(connection: RedisConnection): Promise<Content
     [key, contentsOf(key, await connection.call(readOf(key), replyMsMax))] as const
   const contents = await Promise.all(keys.map(read))
   if (contents.some(([, texts]) => texts === undefined)) return undefined
-  // A key can end between the two requests.
+  // Empty keys are left out: a key can expire between KEYS and its read.
   return new Map(contents.flatMap(([key, texts = []]) => (texts.length > 0 ? [[key, texts]] : [])))
 }
 
@@ -45,7 +45,7 @@ function readOf(key: string): readonly string[] {
   return key === 'hash' ? ['HGETALL', key] : ['GET', key]
 }
 
-/** In a fixed order, and of a hash in pairs. Undefined for an error. */
+/** Returns the sorted strings of a reply, for a hash as "field value". Returns undefined for an error. */
 function contentsOf(key: string, reply: Reply): readonly string[] | undefined {
   const texts = listOf(reply)
   if (key !== 'hash') return texts?.sort()

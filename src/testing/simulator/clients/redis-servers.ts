@@ -3,9 +3,9 @@ import type { MachineClock, Scheduler } from '../environment/index.ts'
 
 export const redisPort = 6379
 const startMs = 1_700_000_000_000
-/** The time service of the machines is as exact as this. */
+/** The largest error of the machines' time service. */
 export const clockErrorMsMax = 100
-/** Jumps of wall clocks are smaller by this factor: members refuse the data of one that is a minute ahead. */
+/** Jumps of wall clocks are scaled by this factor, because members refuse data from a clock that is a minute ahead. */
 const jumpShare = 1 / 3_600
 
 /** The Redis settings of all servers of a run, and wall clocks that are as exact as Redis data needs them. */

@@ -31,7 +31,7 @@ const findCoordinator = {
   read: readFindCoordinatorResponse,
 }
 
-/** The kind of a coordinator, as in a FindCoordinator request. */
+/** The key and the kind of a coordinator, as in a FindCoordinator request. */
 interface Coordinated {
   readonly key: string
   readonly keyType: number
@@ -57,7 +57,7 @@ export class TopicClient {
   readonly #connections = new Map<string, Promise<KafkaConnection>>()
   /** The leader of each partition. */
   #leaders = new Map<number, { readonly host: string; readonly epoch: number }>()
-  /** By the kind of coordinator. A client has one group and one transactional id. */
+  /** The host of each coordinator, by kind. A client has one group and one transactional id. */
   readonly #coordinators = new Map<number, string>()
 
   constructor(world: ClientWorld, name: string, random: SeededRandom) {

@@ -47,7 +47,7 @@ const lookup = {
 }
 const retryMsMax = 200
 const readCommitted = 1
-/** Others have replaced the member, so it commits nothing. */
+/** Errors that mean that others have replaced the member, so its commit has no effect. */
 const fencedCodes: readonly number[] = [errorCodes.illegalGeneration, errorCodes.unknownMemberId]
 
 export interface ConsumerSetup {
@@ -61,7 +61,7 @@ export interface ConsumerSetup {
   readonly wantsCommitted?: boolean
   readonly polls: Poll[]
   readonly offsets: OffsetCall[]
-  /** The consumer continues after deleted records. Default: there are none. */
+  /** The deletions of the run, so that the consumer can skip deleted records. Default: none. */
   readonly deletions?: readonly Deletion[]
 }
 
@@ -99,7 +99,7 @@ export class TopicConsumer {
     if (random.chance(0.05)) return await this.#restart(partition)
     if (random.chance(0.1)) return (await this.lookUp(transactionalGroup, partition)) !== undefined
     const records = await this.poll(partition, random.pick([0, 200]), random.pick([1, 500, 1_048_576]))
-    // The program has handled only a part of them, and continues there later.
+    // Simulate a program that handles only some of the records, and reads the rest again later.
     if (records !== undefined && random.chance(0.3))
       this.#next[partition] = (this.#next[partition] ?? 0) - random.between(0, records.length + 1)
     return records !== undefined
@@ -150,7 +150,7 @@ export class TopicConsumer {
     }
   }
 
-  /** The next record of this partition. */
+  /** Sets the offset of the next record to read in a partition. */
   seek(partition: number, offset: number): void {
     this.#next[partition] = offset
   }
@@ -185,7 +185,7 @@ export class TopicConsumer {
     return offset !== undefined
   }
 
-  /** The committed offset of a group; -1 if there is none. Undefined: no response. */
+  /** Returns the committed offset of a group: -1 if there is none, and undefined without a response. */
   async lookUp(group: string, partition: number): Promise<number | undefined> {
     const call = this.#record('lookup', { group }, partition, -1)
     const isServed = await this.#callCoordinator(call, async (client) => {
@@ -280,7 +280,7 @@ function recordsFrom(offset: number, batches: readonly Uint8Array[]): SeenRecord
   return first === -1 ? [] : records.slice(first)
 }
 
-/** Skips the ends of transactions and the batches of aborted ones, exactly as Kafka's clients do. */
+/** Skips transaction markers and the batches of aborted transactions, exactly as Kafka's clients do. */
 function committedBatches(
   { abortedTransactions }: FetchResponsePartition,
   batches: readonly Uint8Array[],
@@ -296,7 +296,7 @@ function committedBatches(
   })
 }
 
-/** The records of one batch. The end of a transaction is one, too. */
+/** Returns the records of one batch. A transaction marker counts as a record. */
 export function seenRecords(batch: Uint8Array): SeenRecord[] {
   const marker = readBatchHeader(batch).isControl ? readMarker(batch) : undefined
   if (marker !== undefined) {

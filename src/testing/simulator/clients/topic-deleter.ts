@@ -74,7 +74,7 @@ export class TopicDeleter {
   }
 }
 
-/** Records from this offset on are never deleted. */
+/** Returns the highest offset that a deletion has asked for. Records from there on are not deleted. */
 export function deletedEnd(deletions: readonly Deletion[], partition: number): number {
   return Math.max(0, ...deletions.filter((one) => one.partition === partition).map(({ offset }) => offset))
 }

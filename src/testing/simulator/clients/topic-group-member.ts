@@ -42,12 +42,12 @@ const leaveGroup = {
   read: readLeaveGroupResponse,
 }
 const protocol = 'load'
-/** The shortest that the server allows. */
+/** The shortest session timeout that the server allows. */
 const sessionTimeoutMs = 6_000
 /** The coordinator removes members that take longer to join again. */
 const rebalanceTimeoutMs = 300
 const retryMsMax = 200
-/** A member stays about so long. Then it leaves, dies, or joins again. */
+/** A member stays about this long. Then it leaves, dies, or joins again. */
 const stayMs = 700
 
 export interface GroupMemberSetup {
@@ -64,7 +64,7 @@ export interface GroupMemberSetup {
 /** A program that reads the topic as a member of a consumer group, and often leaves it. */
 export class TopicGroupMember {
   readonly #setup: GroupMemberSetup
-  /** Empty: the coordinator does not know this member. */
+  /** The member id. It is empty while the coordinator does not know this member. */
   #id = ''
   #isStopped = false
 
@@ -88,12 +88,12 @@ export class TopicGroupMember {
       await this.#read(generation)
       const next = random.pick(['leave', 'die', 'join again', 'join again'] as const)
       if (next === 'leave') await this.#leave()
-      // A new process does not know its id, and the coordinator waits for the old one.
+      // A restarted process does not know its old id, so the coordinator waits for the old member.
       if (next === 'die') this.#id = ''
     }
   }
 
-  /** Undefined: the member has to try again. */
+  /** Joins the group and returns the generation, or undefined if the member has to try again. */
   async #join(): Promise<MemberGeneration | undefined> {
     const { group: groupId, scheduler, partitions, generations } = this.#setup
     const joined = await this.#call(joinGroup, {
@@ -120,7 +120,7 @@ export class TopicGroupMember {
       protocolName: undefined,
       assignments: ids.map((id, i) => ({
         memberId: id,
-        // Every n-th partition of n members.
+        // Round robin: each of n members gets every n-th partition.
         assignment: Uint8Array.from({ length: partitions }, (_, partition) => partition).filter(
           (partition) => partition % ids.length === i,
         ),
@@ -146,7 +146,7 @@ export class TopicGroupMember {
     const end = scheduler.now + (isBusy ? 4 : 2) * stayMs * random.unit()
     while (!this.#isStopped && scheduler.now < end) {
       await scheduler.wait(2 * thinkMs * random.unit())
-      // A busy program learns too late that others have its partitions.
+      // A busy program sends no heartbeats, and so learns too late that others have its partitions.
       if (!isBusy && random.chance(0.3)) {
         const who = { groupId: group, generationId: generation, memberId: member, groupInstanceId: undefined }
         if ((await this.#call(heartbeat, who))?.errorCode !== errorCodes.none) return
@@ -170,7 +170,7 @@ export class TopicGroupMember {
     this.#id = ''
   }
 
-  /** Undefined: there was no response. */
+  /** Calls the coordinator. Returns undefined if there was no response. */
   async #call<Request, Response extends { readonly errorCode: number }>(
     call: KafkaCall<Request, Response>,
     request: Request,

@@ -35,7 +35,7 @@ export const initProducerId: KafkaCall<InitProducerIdRequest, InitProducerIdResp
   write: writeInitProducerIdRequest,
   read: readInitProducerIdResponse,
 }
-/** Kafka's limit for idempotent producers: the server remembers as many batches. */
+/** Kafka's limit of batches in flight for an idempotent producer. The server remembers as many. */
 const underWayMax = 5
 const retryAfterMs = 100
 
@@ -51,7 +51,7 @@ export const passingCodes: ReadonlySet<number> = new Set([
 
 interface Outgoing {
   readonly record: SentBatch
-  /** Counts the batches of its partition. */
+  /** The number of the batch within its partition, from 0. */
   readonly number: number
   readonly bytes: Uint8Array
   attempts: number
@@ -79,8 +79,8 @@ export class TopicProducer {
   readonly outcomes: ProduceOutcome[] = []
   readonly #setup: ProducerSetup
   /**
-   * For each partition, the oldest batch without a response and all later ones. The server remembers the last five batches, so
-   * there are no more.
+   * For each partition, the oldest batch without a response and all later ones. There are at most five, because the server
+   * remembers only the last five batches.
    */
   readonly #waiting: readonly Outgoing[][]
   /** Sequence number of the next record in each partition. */
@@ -222,7 +222,7 @@ export class TopicProducer {
         return 'answered'
       }
       if (!isNumbered && passingCodes.has(errorCode)) record.outcome = { kind: 'failed' }
-      // An earlier batch is missing, which this producer sends again first.
+      // This error is expected if an earlier batch is missing, which the producer sends again first.
       const isEarly = errorCode === errorCodes.outOfOrderSequenceNumber && !isFirst
       const isUnknown = errorCode === errorCodes.unknownServerError && !isNumbered
       if (!passingCodes.has(errorCode) && !isEarly && !isUnknown) this.#refused(record, errorCode)

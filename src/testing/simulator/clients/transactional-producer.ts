@@ -55,9 +55,9 @@ const transactionalId = 'transactional'
 /** The consumer group whose offsets are committed with transactions. */
 export const transactionalGroup = 'transactional group'
 const retryAfterMs = 100
-/** A transaction has many requests, so there are fewer of them than of batches. */
+/** Pauses between transactions are this much longer than between batches, because a transaction has many requests. */
 const pauseFactor = 8
-/** A server may count the time faster than the producer, or begin earlier. */
+/** After this share of its timeout, a transaction may have expired: a server's clock may be fast, or have started earlier. */
 const expiryShare = 0.8
 
 /** After these codes, clients retry a request, perhaps to another server. */
@@ -74,7 +74,7 @@ interface Producer {
   readonly producerEpoch: number
 }
 
-/** The actions of a producer in one epoch. */
+/** The state of a producer in one epoch. */
 interface Session {
   readonly producer: Producer
   /** Sequence number of the next record in each partition. */
@@ -94,7 +94,7 @@ export interface TransactionalProducerSetup {
   readonly violations: Violation[]
   /** The transactions of a producer have one of these time limits. */
   readonly timeoutsMs: readonly number[]
-  /** The coordinator is about to end a transaction. */
+  /** Called when the coordinator is about to end a transaction. */
   ending(coordinator: string | undefined): void
 }
 
@@ -107,7 +107,7 @@ export class TransactionalProducer {
   readonly #setup: TransactionalProducerSetup
   readonly #isNew: boolean
   readonly #timeoutMs: number
-  /** Undefined: the program has just started, or a server has refused its epoch. */
+  /** The current epoch. Undefined if the program has just started, or a server has refused its epoch. */
   #session: Session | undefined
   /** The offset that the present transaction commits. */
   #offset: OffsetCall | undefined
@@ -245,7 +245,7 @@ export class TransactionalProducer {
     return errorCodes.none
   }
 
-  /** The offset counts only if the transaction is committed. */
+  /** Commits an offset within the transaction, and returns an error code. */
   async #commitOffset({ producer }: Session, partition: number): Promise<number> {
     const { client, scheduler, offsets, transactions } = this.#setup
     const coordinator = coordinatorOf.transactions(transactionalId)

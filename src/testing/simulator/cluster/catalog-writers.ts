@@ -25,7 +25,7 @@ interface Writer {
   readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
-  /** Unique. */
+  /** A name that is unique in the run. */
   readonly name: string
 }
 
@@ -83,7 +83,7 @@ export class CatalogWriters {
     }
   }
 
-  /** A server has this entry now. */
+  /** Checks an entry that a server has now against the other versions that were seen. */
   saw(clusterId: bigint, entry: CatalogEntry): void {
     const list = listOf(entry)
     const lists = this.#listsOf(clusterId)

@@ -24,7 +24,7 @@ export class PlacementChecker {
   readonly #copies: number
   readonly #leaders = new Map<string, string>()
   readonly #chains = new Map<string, number>()
-  /** The lowest and the highest leader epoch that any node has shown for a partition, by the group that it took for its own. */
+  /** The lowest and the highest leader epoch that any node has shown for a partition, by the group that held it. */
   readonly #epochs = new Map<number, Map<number, { lowest: number; highest: number }>>()
 
   constructor(servers: PlacedServers, copies: number) {
@@ -44,7 +44,7 @@ export class PlacementChecker {
     }
   }
 
-  /** Clients take the highest epoch for the newest, so those of a child must all be above those of its parent. */
+  /** Checks that the epochs of a partition's groups do not overlap after a split: clients take the highest for the newest. */
   #checkEpoch(partition: number, group: number, epoch: number): void {
     const shown = this.#epochs.get(partition) ?? new Map<number, { lowest: number; highest: number }>()
     const { lowest = epoch, highest = epoch } = shown.get(group) ?? {}
@@ -75,7 +75,7 @@ export class PlacementChecker {
     if (count < this.#copies) this.#report(placementPromises.copies, `group ${group} has ${count} at ${name}`)
   }
 
-  /** What keeps these nodes from being at rest. */
+  /** Describes what keeps these nodes from being at rest, or returns undefined if they are. */
   unrest(nodes: readonly ClusterNode[]): string | undefined {
     for (const node of nodes) {
       const wired = this.#servers.at(node)
@@ -126,7 +126,7 @@ function leftOversAt({ cluster, node }: WiredNode, { machine }: ClusterNode): st
   return left && `still has ${left}`
 }
 
-/** Notes the first value for each key. */
+/** Whether the value differs from the first one for this key, which it records. */
 function isOther<Value>(known: Map<string, Value>, key: string, value: Value): boolean {
   if (!known.has(key)) known.set(key, value)
   return known.get(key) !== value

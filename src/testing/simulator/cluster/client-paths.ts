@@ -23,12 +23,12 @@ export type CallResult<Response = ServerAnswer> =
   | { readonly kind: 'failed'; readonly code: string }
   | { readonly kind: 'unknown'; readonly code: string }
 
-/** Passes a request or a cancellation on to a node, at once or when that can be reached. */
+/** Passes a request or a cancellation on to a node, at once or when the node can be reached. */
 type Route = (node: ClusterNode, deliver: () => void) => void
 
 /** Carries calls from clients to servers. Calls take time, and a server that dies or stays silent leaves the outcome unknown. */
 export class ClientPaths {
-  /** Errors that no client of the API knows. */
+  /** Violations for errors that no client of the API knows. */
   readonly violations: Violation[] = []
   readonly #cluster: SimulatedCluster
   readonly #random: SeededRandom
@@ -44,19 +44,19 @@ export class ClientPaths {
     return 0.05 + 0.5 * this.#random.unit()
   }
 
-  /** `timeoutMs` applies to both sides. By default the server gets a shorter deadline than the client. */
+  /** Calls a server. `timeoutMs` applies to both sides. By default the server gets a shorter deadline than the client. */
   call(life: ServerLife, request: ServerRequest, timeoutMs?: number): Promise<CallResult> {
     return this.#carry(life, (server, terms) => server.execute(request, terms), timeoutMs)
   }
 
-  /** The client cancels the call after `patienceMs`, of which the server knows nothing. */
+  /** Calls a server, and cancels after `patienceMs`. The server gets a much longer deadline. */
   callAndCancel(life: ServerLife, request: ServerRequest, patienceMs: number): Promise<CallResult> {
     const execute = (server: SimulatedServer, terms: CallTerms): Promise<ServerAnswer> =>
       server.execute(request, { ...terms, timeoutMs: 10 * patienceMs })
     return this.#carry(life, execute, patienceMs)
   }
 
-  /** By default it calls a random member of the core. Undefined if none runs, or if the servers of this run have no `unary`. */
+  /** Makes a raw call, by default to a random member of the core. Undefined if none runs, or if the servers have no `unary`. */
   async unary(
     call: UnaryCall,
     life: ServerLife | undefined = this.pickServer(),
@@ -122,7 +122,7 @@ export class ClientPaths {
     return serving.length === 0 ? undefined : this.#random.pick(serving)
   }
 
-  /** The same with the data nodes, which forward their calls. */
+  /** Like `pickServer`, but also picks data nodes, which forward their calls. */
   pickAnyServer(): ServerLife | undefined {
     const { etcdServers } = this.#cluster
     return etcdServers.length === 0 ? undefined : this.#random.pick(etcdServers)

@@ -10,7 +10,7 @@ export interface ServerLife {
   readonly number: number
   /** Undefined until the server has recovered. */
   server: SimulatedServer | undefined
-  /** Checked until the life ends: a leader can still commit while it stops. */
+  /** The server's Raft state. It is checked until the life ends, because a leader can still commit while it stops. */
   raft: SimulatedServer['raft']
   isOver: boolean
   /** Called once when the life ends. */
@@ -42,7 +42,7 @@ export interface Membership {
   /** The members that the server knows at its first start. */
   members: readonly ServerMember[]
   readonly isJoining: boolean
-  /** It has no replica of group 0, and serves only Redis clients. */
+  /** True if it has no replica of group 0, and serves only Redis clients. */
   readonly isDataMember: boolean
   port: number
   /** Stands for the data directory, as in `ServerSetup`. */

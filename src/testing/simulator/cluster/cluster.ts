@@ -255,7 +255,8 @@ export class SimulatedCluster {
   /**
    * Whether the files of this node may be damaged. Everything acknowledged must then still be on a majority of intact disks.
    * All others must run, because an absent one may have the only other copy of the entries in a damaged tail
-   * (docs/internals/design/storage.md). The newest writes to always-writable Redis data are only in the files of one member.
+   * (docs/internals/design/storage.md). Runs with always-writable Redis data allow no damage: its newest writes are only in the
+   * files of one member.
    */
   mayDamage(node: ClusterNode): boolean {
     const members = this.nodes.filter(({ membership }) => membership !== undefined)
@@ -276,7 +277,7 @@ export class SimulatedCluster {
     return sound.filter((node) => !absent.includes(node)).length > this.nodes.length / 2
   }
 
-  /** Whether the servers run groups beside group 0. Only those know which nodes have everything that is acknowledged in them. */
+  /** Whether the servers run groups beside group 0. For those, the simulator does not know who has all acknowledged data. */
   get hasOtherGroups(): boolean {
     return this.groups.count > 0 || this.topics !== undefined || this.shared !== undefined
   }
@@ -434,7 +435,7 @@ export class SimulatedCluster {
     )
   }
 
-  /** The same with the data nodes. */
+  /** The nodes of `serving`, and the data nodes that run. */
   get brokers(): readonly ClusterNode[] {
     const joined =
       this.placed === undefined ? [] : this.dataMembers.filter(({ life }) => life?.server !== undefined)
@@ -541,7 +542,7 @@ export class SimulatedCluster {
   /** The `Maybe` of one machine. It always says no once the cluster is healed. */
   #maybe(random: SeededRandom): Maybe {
     const places = new Set(this.options.maybe)
-    // Opening the data of Redis clients reads once, before anybody else can.
+    // No `reads-full` with Redis: opening its data makes one read at the start, when the queue cannot really be full.
     if (this.shared !== undefined) places.delete('reads-full')
     return (place) => {
       if (this.#isHealed || !places.has(place) || !random.chance(maybeChanceOf(place))) return false
@@ -567,7 +568,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** A crash may not damage files. The scrub takes an error of the disk for damage too. */
+  /** Reports damage on a node that no fault has damaged. An I/O error is excused, because the scrub takes it for damage. */
   #foundDamage({ name }: ClusterNode, fields: LogFields | undefined): void {
     if (String(fields?.cause).endsWith('failed: input/output error')) return
     this.violations.push({ promise: 'whole disks keep files whole', facts: `${name}: ${fields?.cause}` })

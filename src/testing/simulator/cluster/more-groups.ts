@@ -24,10 +24,10 @@ interface GroupRecord {
  */
 export class MoreGroups {
   readonly count: number
-  /** The runs with more groups also change the catalog, which will name these groups. */
+  /** Writers of the catalog, which run whenever there are more groups. */
   readonly catalog: CatalogWriters
   readonly violations: Violation[] = []
-  /** One for each group of each cluster. A wiped member may bootstrap another cluster. */
+  /** The records by cluster and group. A wiped member may bootstrap another cluster. */
   #records = new Map<string, GroupRecord>()
   /** For each member that a forced new cluster has left behind: the records until then. */
   readonly #earlierRecords = new Map<NodeId | undefined, Map<string, GroupRecord>>()

@@ -35,7 +35,7 @@ export const faultKinds = [
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
-/** Without these faults, no wall clock drifts or jumps, and the checkers of expiry rely on that. */
+/** Whether wall clocks can drift or jump. The checkers of expiry rely on runs in which they cannot. */
 export function hasClockFaults({ faults }: Pick<SimulationOptions, 'faults'>): boolean {
   return faults.includes('clockRate') || faults.includes('wallJump')
 }
@@ -90,13 +90,13 @@ export interface SimulationOptions {
   readonly partitions?: number
   /** Clients of Redis. 0: the servers do not serve any. Default: 0. */
   readonly redisClients?: number
-  /** They serve Redis without those clients too, for a workload of `simulateWith`. */
+  /** Whether the servers serve Redis even without `redisClients`, for a workload of `simulateWith`. */
   readonly servesRedis?: boolean
-  /** They use a consistent database. Default: false, the always-writable one. */
+  /** Whether the Redis clients use a consistent database. Default: false, the always-writable one. */
   readonly consistentRedis?: boolean
-  /** With it, the servers have no `--redis-mode`, and `consistentRedis` uses database 0. Default: they choose the other mode. */
+  /** `consistent`: servers have no `--redis-mode`, and `consistentRedis` uses database 0. Default: it is always-writable. */
   readonly redisMode?: 'consistent' | null
-  /** What they do besides. Default: nothing. */
+  /** What the Redis clients do besides their usual calls. Default: nothing. */
   readonly redisExtras?: readonly RedisExtra[]
   /** The replication factor of Redis data. Default: all. */
   readonly redisCopies?: number | 'all'
@@ -143,17 +143,17 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
 ]
 
 const topicChance = 0.1
-/** Share of the runs without topics and further groups. */
+/** The chance of Redis clients, among the runs without topics and further groups. */
 const redisChance = 0.15
-/** Share of the remaining runs. */
+/** The chance of a consistent database, among the remaining runs. */
 const consistentChance = 0.3
-/** Share of the runs that have only etcd clients. */
+/** The chance of lock clients, among the runs that have only etcd clients. */
 const lockChance = 0.4
-/** Share of the runs with a topic, with or without data nodes. */
+/** The chance of access control, among the runs with a topic, with or without data nodes. */
 const topicUsersChance = 0.5
-/** Share of the runs with leases or a consistent database. */
+/** The chance of expiry checks, among the runs with leases or a consistent database. */
 const expiryChance = 0.3
-/** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
+/** Each feature draws from a random stream of its own, so that it does not change what a seed draws for the others. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
 const consistentStream = 0xc3f24
@@ -266,7 +266,7 @@ export function withImpatientClients(drawn: SimulationOptions, seed: number): Si
   }
 }
 
-/** A run with `SickLoad`, a topic and a consistent database. Sickness has fixed times, so the timeouts are the usual ones. */
+/** A run with `DegradedLoad`, a topic and a consistent database. It has the usual timeouts: degradation has fixed delays. */
 export function withSickNodes(seed: number): SimulationOptions {
   const random = new SeededRandom(seed ^ sickStream)
   const run = withTopic(drawOptions(seed, 1, true), 2)
@@ -293,7 +293,7 @@ export function withSickNodes(seed: number): SimulationOptions {
   }
 }
 
-/** For long runs in which each node has several groups: ticks would take most of the time. */
+/** Slows heartbeats and elections down, for long runs with several groups, in which ticks would take most of the time. */
 function slowed(tuning: ServerTuning, heartbeatMsMin: number): ServerTuning {
   const slower = Math.ceil(heartbeatMsMin / tuning.heartbeatMs)
   return { ...tuning, heartbeatMs: slower * tuning.heartbeatMs, electionMs: slower * tuning.electionMs }

@@ -8,19 +8,19 @@ import type { ClusterNode } from './cluster-node.ts'
 export class PlacedServers {
   /** Called for each log event of a server that is about a group. */
   stepped: (event: string, group: number) => void = () => undefined
-  /** The last one of each machine. */
+  /** The latest server of each machine, by name. */
   readonly #wired = new Map<string, WiredNode>()
 
   opened(name: string, wired: WiredNode): void {
     this.#wired.set(name, wired)
   }
 
-  /** Undefined unless it runs. */
+  /** Returns the server on a machine, or undefined unless it runs. */
   at({ name, life }: ClusterNode): WiredNode | undefined {
     return life?.server === undefined ? undefined : this.#wired.get(name)
   }
 
-  /** Also while the node is down. */
+  /** Returns the id of a node, also while it is down. */
   idOf({ name }: ClusterNode): NodeId | undefined {
     return this.#wired.get(name)?.node.group.nodeId
   }

@@ -7,7 +7,7 @@ import { SeededRandom } from '../../../base/util/index.ts'
  * - `functions`: libraries are replaced and called (function-user.ts).
  * - `freshness`: a client reads at one node after the other, right after a write or around an expiry (fresh-reader.ts).
  * - `renames`: a large key changes its name (rename-user.ts). Not beside `eviction`, which may take it.
- * - `conversion`: the always-writable database becomes consistent (redis-load.ts). The others need a consistent one.
+ * - `conversion`: the always-writable database becomes consistent (redis-load.ts). All other extras need a consistent database.
  */
 export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'conversion'
 
@@ -26,7 +26,7 @@ const extrasStream = 0xe87a5
 const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3, freshness: 0.5, renames: 0.5 }
 const conversionChance = 0.3
 const calmChance = 0.3
-/** With these, every replica keeps responding. */
+/** Faults under which every replica keeps responding. */
 const calmFaults = ['clockRate', 'wallJump', 'slowDisk'] as const
 
 export function withRedisExtras<Options extends Run>(options: Options, seed: number): Options {

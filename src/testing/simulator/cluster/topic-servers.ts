@@ -26,20 +26,20 @@ export const damageEvents: readonly string[] = [
   'store-differs',
 ]
 
-/** Serves one topic to Kafka clients on every server of a run, and notes each record that a server stores. */
+/** Serves one topic to Kafka clients on every server of a run, and records each record that a server stores. */
 export class TopicServers {
   readonly partitions: number
-  /** Without duplicates, as `TopicHistory` has them. */
+  /** The stored records, as in `TopicHistory.stored`. */
   readonly stored: StoredRecord[] = []
   readonly produceTerms: ProduceTerms = new ProduceTerms()
   /** Whether the servers of this run serve topics at all. */
   areUsed = false
   /** Whether a server knows the topic. */
   isCreated = false
-  /** Programs of the SDK create their topics only when it is known. */
+  /** The id of the topic. Programs of the SDK create their own topics only once it is known. */
   #topicId: string | undefined
   readonly #known = new Map<string, string>()
-  /** The last one of each server. */
+  /** The latest broker of each server. */
   readonly #brokers = new Map<string, TopicBroker>()
   /** The last life of each server that has begun to serve, for programs of the SDK. */
   readonly nodes: Map<string, WiredNode> = new Map()
@@ -53,7 +53,7 @@ export class TopicServers {
       node: this.#observed(node, name),
       // With little memory, consumers read the files. With a little more, the memory of batches is reused again and again.
       recentBytesMax: seed % 2 === 0 ? 8_000 : 30_000,
-      // Each group costs as much as group 0.
+      // Few groups, because each costs as much simulation time as group 0.
       partitionGroupsMax: Math.min(2, this.partitions),
     }
   }
@@ -79,7 +79,7 @@ export class TopicServers {
     return topic && broker?.leaderOf(topic, 0).broker?.host
   }
 
-  /** Every server tries it, and one succeeds. */
+  /** Tries to create the topic. Every server does, and one succeeds. */
   async #create(broker: TopicBroker): Promise<void> {
     const configuration = { 'segment.bytes': `${segmentBytes}` }
     const topic = { name: topicName, partitions: this.partitions, configuration }
@@ -88,7 +88,7 @@ export class TopicServers {
     })
   }
 
-  /** The same node, with groups whose records are noted. */
+  /** Returns a proxy of the node that records what its partition groups store. */
   #observed(node: QuorateNode<unknown>, server: string): QuorateNode<unknown> {
     const startGroup = async (definition: GroupDefinition<EventResult>): Promise<Group<EventResult>> => {
       const group = await node.startGroup({

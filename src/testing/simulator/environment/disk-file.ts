@@ -48,7 +48,7 @@ export interface DiskAction<T> {
   readonly interrupted?: () => void
   /** The effect if the operation fails. */
   readonly failed?: () => void
-  /** False: a full disk does not matter. Only an `open` says this, because it may create a file. */
+  /** False if a full disk cannot fail the operation. Only an `open` that creates no file sets that. */
   readonly needsSpace?: boolean
 }
 

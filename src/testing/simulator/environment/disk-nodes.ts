@@ -185,7 +185,7 @@ type NameChange =
   | { readonly kind: 'rename'; readonly from: string; readonly to: string; readonly node: DiskNode }
   | Move
 
-/** A change of two directories. It waits in both, and reaches the medium as a whole with the first of them. */
+/** A move between two directories. It is pending in both, and becomes durable as a whole when either is synced. */
 interface Move {
   readonly kind: 'move'
   readonly source: DirectoryNode

@@ -522,7 +522,7 @@ function newProcess(): DiskProcess {
 /** Result of `freeBytes` without a limit. */
 const unlimitedBytes = 2 ** 40
 
-/** The result for a process that is dead. */
+/** Returns a promise that never settles, as the result for a dead process. */
 function never(): Promise<never> {
   return new Promise(() => undefined)
 }

@@ -33,9 +33,9 @@ export class SimulatedMachine {
     scheduler: Scheduler
     network: SimulatedNetwork
     random: SeededRandom
-    /** Default: never. */
+    /** Decides when the program takes a rare path. Default: never. */
     maybe?: Maybe
-    /** Machines of one name are the processes of one host, each with its own directory. Crash all together. Default: false. */
+    /** If true, machines of one name are processes of one host, each with its own disk. Crash them together. Default: false. */
     isHostShared?: boolean
   }) {
     this.name = options.name

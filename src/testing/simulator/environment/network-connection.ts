@@ -79,7 +79,7 @@ export class Endpoint {
   #marker: { readonly reason: string; arriveAt: number } | undefined
   #bufferedBytes = 0
   #wasFull = false
-  /** The bytes that had arrived by then wait at the other host for its paused program. */
+  /** The last time at which bytes arrived for a paused receiver. Bytes that had arrived by then are not split any more. */
   #heldAt = Number.NEGATIVE_INFINITY
   /** When the link last let bytes through. */
   #passedAt = Number.NEGATIVE_INFINITY
@@ -286,7 +286,7 @@ export class Endpoint {
     sender.#finishWhenDone()
   }
 
-  /** A paused peer reads later than the bytes arrive, and the link may have been blocked in between. */
+  /** The time up to which sent bytes have arrived. A paused peer reads late, and the link may have been blocked meanwhile. */
   get #arrivedBy(): number {
     return this.#side.link.isBlocked ? this.#passedAt : this.#network.scheduler.now
   }

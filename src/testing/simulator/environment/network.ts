@@ -31,7 +31,7 @@ interface Host {
   readonly processes: Set<SimulatedProcess>
   /** A host without power does not respond at all. A host without a program refuses connections. */
   hasPower: boolean
-  /** Its protocol has no checksums, so no bits may flip on its connections. */
+  /** True if its protocol has no checksums, so that no bits may flip on its connections. */
   needsIntactBytes: boolean
   readonly listeners: Map<number, PortOwner>
 }
@@ -70,7 +70,7 @@ export class SimulatedNetwork {
     return this.attachBeside(name, process)
   }
 
-  /** The same for a program that shares its host with others. */
+  /** Like `attach`, for a program that shares its host with others. */
   attachBeside(name: string, process: SimulatedProcess): Network {
     const host = this.#host(name)
     host.processes.add(process)
@@ -86,7 +86,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Must be called when a program on `name` ended; by default all have. The host resets its connections. */
+  /** Must be called when `process` on `name` has ended, by default all its programs. The host resets their connections. */
   processDied(name: string, process?: SimulatedProcess): void {
     this.#endPrograms(this.#host(name), true, process)
   }

@@ -5,7 +5,7 @@ import type { Scheduler } from './scheduler.ts'
 
 /** Timers of a real event loop fire up to this much late. */
 const timerLatenessMsMax = 0.5
-/** Work takes no virtual time. With this cost, ten requests use up a contended slice. */
+/** The virtual time that a unit of work counts as, although it takes none. So ten requests use up a contended slice. */
 const workMsMin = 0.1
 
 /** The clocks of one machine. They keep running across restarts, at a rate that differs between machines. */

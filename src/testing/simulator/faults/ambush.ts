@@ -31,7 +31,7 @@ type Seen = Pick<RaftView, 'role' | 'vote' | 'lastIndex' | 'durableIndex' | 'com
 interface Plan {
   readonly moments: readonly Moment[]
   readonly strikes: readonly Strike[]
-  /** Undefined: any node. */
+  /** The node whose changes trigger strikes. Undefined: any node. */
   readonly victim: ClusterNode | 'leader' | undefined
   /** Strike a random node instead of the one that changed. */
   readonly hitsAny: boolean

@@ -9,14 +9,14 @@ const delayEveryMs = 2_000
 const delayMsMax = 4_000
 const timeoutMs = 1_000
 
-/** A group, as the connections of its node see it. */
+/** The part of a group through which it receives messages from other nodes. */
 interface Receiver {
   readonly nodeId: NodeId
   receive(from: NodeId, message: { readonly kind: string }): void
 }
 
 /**
- * Holds back what tells a node of the catalog, while `isHeld` says so of it: at a data node the responses of the feed, at a voter
+ * Holds back catalog updates for each node for which `isHeld` is true: at a data node the responses of the feed, at a voter
  * the entries of group 0, and the Redis settings that others send it. All other traffic goes on. A poll of the feed that is
  * under way at this call still gets through.
  */

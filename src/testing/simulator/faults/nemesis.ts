@@ -320,7 +320,7 @@ function damageFaults(cluster: SimulatedCluster, random: SeededRandom): Record<D
     lostWrite: (node) => stray(node, 'lost'),
     misdirectedWrite: (node) => stray(node, 'misdirected'),
     oldCopy: (node) => {
-      // Only in group 0 is it known when an old copy is harmless.
+      // The simulator knows only for group 0 when an old copy is harmless.
       const isPossible =
         !members && cluster.nodes.length >= 3 && !cluster.hasDamage && !cluster.hasOtherGroups
       if (!isPossible || node.life?.server === undefined) return undefined

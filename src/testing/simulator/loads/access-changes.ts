@@ -18,7 +18,7 @@ export interface ChangeOutcome {
 
 export const retryAfterMs = 100
 
-/** Changes users and rules as an administrator does: at any node, again and again until it works. */
+/** Changes users and rules as an administrator does: at any node, with retries until it works. */
 export class AccessChanges {
   /** Set when the load ends. */
   deadline: number = Number.POSITIVE_INFINITY

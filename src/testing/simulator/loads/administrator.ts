@@ -101,7 +101,7 @@ export class Administrator {
     }
     if (topics !== undefined)
       await changes.createRules(undefined, [...anonymousRules, guestRule('*', 'allow')])
-    // A member that is away may miss it. The log of group 0 enforces it for keys all the same.
+    // A member that is away may miss this change. The log of group 0 enforces it for keys all the same.
     await changes.call('AuthEnable', emptyBytes)
     this.#cluster.mark('access control on')
     await Promise.all([this.#grantAndRevoke(), this.#dismissals.run()])

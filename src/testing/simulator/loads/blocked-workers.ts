@@ -5,7 +5,7 @@ import type { ClusterNode } from '../cluster/index.ts'
 import { clockRateMax } from '../faults/index.ts'
 import type { ExtraSetup } from './extra-load.ts'
 
-/** Requests as lines, in which KEY, SECONDS and MS are replaced. */
+/** One kind of blocking command, as request lines in which KEY, SECONDS and MS are replaced. */
 interface Kind {
   readonly prepare?: string
   readonly block: string
@@ -39,13 +39,13 @@ const laneCount = 2
 const patienceMs = 3_000
 const foreverMs = 1_000_000
 const retryAfterMs = 200
-/** No message on a link without faults takes longer than so many typical delays. */
+/** No message on a link without faults takes longer than this many typical delays. */
 const delaysMax = 12
 
 interface Trial extends JobTrial {
   readonly look: readonly string[]
   readonly untaken: number
-  /** The second worker, while its server runs. */
+  /** Whether the server of the second worker still runs. */
   isConnected(): boolean
 }
 
@@ -71,21 +71,21 @@ export class BlockedWorkers {
     await Promise.all(Array.from({ length: laneCount }, lane))
   }
 
-  /** Looks for the jobs. Resolves with a problem that a later call may no longer find. */
+  /** Checks which jobs are still there. Resolves with a problem if a worker still waits, which a later call may not find. */
   async look(session: ConsistentSession): Promise<string | undefined> {
     for (const trial of this.#trials) {
       if (trial.second === 'waiting' && !trial.isConnected()) trial.second = 'unknown'
       const { second } = trial
       const reply = await session.read(trial.look)
       if (typeof reply !== 'number') return `${trial.look.join(' ')} has no reply`
-      // The worker's reply may be on its way.
+      // If the worker's state has changed during the read, the result says nothing.
       trial.isLeft = second === trial.second ? reply === trial.untaken : undefined
     }
     const open = this.#trials.find(({ second, isLeft }) => second === 'waiting' || isLeft === undefined)
     return open && `the worker still waits: ${open.story}`
   }
 
-  /** Returns false if it has not got so far as to add a job. */
+  /** Runs one trial. Returns false if it has failed before it could add a job. */
   async #try(): Promise<boolean> {
     const { cluster, random, pickServing, connect } = this.#setup
     const { scheduler } = cluster
@@ -105,7 +105,7 @@ export class BlockedWorkers {
         return false
       if (kind.prepare !== undefined && !(await witness.prepare(request(kind.prepare)))) return false
       first.connection.call(request(kind.block), foreverMs).catch(ignoreLoss)
-      // A request that is still on its way may run after its client has gone. Writes through the same server follow it.
+      // A request in flight may run after its client has gone. Two writes through the same server ensure that it has run.
       await this.#untilDelivered()
       for (const _ of [1, 2]) if (!(await witness.prepare(['INCR', 'witness']))) return false
       await scheduler.wait(random.pick([0, 600]) * random.unit())
@@ -133,7 +133,7 @@ export class BlockedWorkers {
     }
   }
 
-  /** Resolves when the request is sent. */
+  /** Starts the second worker, and resolves when its request is sent. */
   async #askAgain(trial: Trial, requestOf: (timeoutMs: number) => readonly string[]): Promise<void> {
     const { cluster, random, pickServing, connect } = this.#setup
     const { scheduler, options } = cluster
@@ -162,7 +162,7 @@ export class BlockedWorkers {
     )
   }
 
-  /** The nemesis alone would seldom strike at this moment. */
+  /** Sometimes pauses the node, because the nemesis alone would seldom strike at this moment. */
   #mayStall({ machine }: ClusterNode): void {
     const { cluster, random } = this.#setup
     const { scheduler, options } = cluster
@@ -173,7 +173,7 @@ export class BlockedWorkers {
     scheduler.after(stallMs, () => machine.resume())
   }
 
-  /** What the client has sent is at the machine of its server by then. */
+  /** Waits until all that a client has sent is at the machine of its server. */
   #untilDelivered(): Promise<void> {
     const { scheduler, options } = this.#setup.cluster
     return scheduler.wait(delaysMax * options.networkDelayMs)

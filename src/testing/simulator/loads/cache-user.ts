@@ -2,7 +2,7 @@ import { type CacheRead, checkCache, type Violation } from '../checkers/index.ts
 import type { ConsistentSession } from '../clients/index.ts'
 import { type ExtraSetup, keepActing } from './extra-load.ts'
 
-/** The keys of the other clients have no TTL, so their checkers show that none of them is evicted. */
+/** Only volatile policies: the keys of the other clients have no TTL, so their checkers show that none of them is evicted. */
 const policies = ['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl']
 const valueBytes = 400
 const thinkMs = 40
@@ -11,7 +11,7 @@ const readCount = 6
 /** Clients of a cache, and an operator who keeps moving `maxmemory` to about the size of the data. */
 export class CacheUser {
   readonly #setup: ExtraSetup
-  /** Those whose write was acknowledged. */
+  /** The keys whose write was acknowledged. */
   readonly #keys: string[] = []
   readonly #reads: CacheRead[] = []
   #count = 0
@@ -33,12 +33,12 @@ export class CacheUser {
     ])
   }
 
-  /** Returns false if it has failed. A change whose outcome was unknown may still follow. */
+  /** Removes the memory limit, and returns whether that succeeded. A change whose outcome was unknown may still follow. */
   lift(session: ConsistentSession): Promise<boolean> {
     return this.#limit(session, 0)
   }
 
-  /** Leaves room for no key. Resolves with a problem while the leader or this server's replica has one. */
+  /** Sets a limit that leaves room for no key. Resolves with a problem while the leader or this replica still has one. */
   async squeeze(session: ConsistentSession): Promise<string | undefined> {
     if (!(await this.#limit(session, 1))) return 'it refuses CONFIG SET'
     for (const mode of ['READWRITE', 'READONLY']) {

@@ -45,7 +45,7 @@ export class ChangeOperators {
     this.#running = Promise.all([delays.run(), this.#operate()])
   }
 
-  /** No interrupted change may block the next one. */
+  /** Checks that changes succeed after the faults: no interrupted change may block the next one. */
   async finish(deadline: number): Promise<void> {
     await this.#running
     await this.users.finish()
@@ -64,7 +64,7 @@ export class ChangeOperators {
   async #operate(): Promise<void> {
     const { scheduler, options, topics } = this.#calls.cluster
     const isStopped = (): boolean => scheduler.now >= options.chaosMs
-    // Until then, `TopicServers` would take any partition for one of its topic.
+    // Wait for the main topic: until it exists, `TopicServers` would take any partition for one of that topic.
     while (!isStopped() && topics?.isCreated !== true) await scheduler.wait(retryMs)
     await Promise.all(
       [this.topics, this.groups, this.databases, this.users].map((operator) => operator.run(isStopped)),

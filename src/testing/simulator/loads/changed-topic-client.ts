@@ -15,7 +15,7 @@ import type { ClusterNode } from '../cluster/index.ts'
 import type { OperatorCalls } from './operator-calls.ts'
 
 export const changedTopicName = 'changed'
-/** It never reads, so all records are its backlog. Its commits carry their numbers as metadata. */
+/** A consumer group that never reads, so all records are its backlog. Its commits carry their numbers as metadata. */
 export const idleGroup = 'idle'
 
 const thinkMs = 60
@@ -81,7 +81,7 @@ function partitionsServed(wired: WiredNode | undefined, kind: AcknowledgedWrite[
   })
 }
 
-/** That of a client which is no member of its group. */
+/** Returns the commit request of a client that is no member of its group. */
 export function commitOf(
   { group, topic, partition }: { readonly group: string; readonly topic: string; readonly partition: number },
   committedMetadata: string,

@@ -88,7 +88,7 @@ export class SimulatedClient {
     this.#leaseUser.close()
   }
 
-  /** Mostly keeps the previous server. */
+  /** Returns the server for the next call, mostly the previous one. */
   #chooseServer(): ServerLife | undefined {
     if (this.#server === undefined || this.#server.isOver || this.#random.chance(0.05)) {
       this.#server = this.#paths.pickAnyServer()

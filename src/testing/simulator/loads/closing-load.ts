@@ -9,14 +9,14 @@ const roundCount = 4
 const writesMax = 20
 /** Longer than the slowest packet of a healed network takes. */
 const arrivalMs = 70
-/** No write counts as delayed after so long a calm. */
+/** After a calm of this length, no node treats a write as delayed. */
 const calmMs = 700
 const pollMs = 200
 const storeMsMax = 5_000
-/** After the long pause, the leader returns forwarded writes. It ends before an election at the usual timeout. */
+/** After the long pause, the leader rejects forwarded writes. Both pauses end before an election at the usual timeout. */
 const pausesMs = { 'short pause': 300, 'long pause': 700 } as const
 
-/** Of the leader. */
+/** What can happen to the leader during a round. */
 const disturbances = ['none', 'short pause', 'long pause', 'long request'] as const
 type Disturbance = (typeof disturbances)[number]
 
@@ -47,11 +47,11 @@ export class ClosingLoad {
   }
 
   start(): void {
-    // Under faults, such a client may lose its writes.
+    // Nothing runs during the faults, under which such a client may lose its writes.
   }
 
   async finish(): Promise<void> {
-    // A full queue refuses writes, whoever has sent them. The node's own commands need room in it too.
+    // Skip runs with short queues: a full queue refuses any write, and the node's own commands need room in it too.
     if (this.#cluster.options.tuning.queueMax <= 2 * writesMax) return
     for (const writer of this.#writers)
       for (let round = 0; round < roundCount; round++)
@@ -75,7 +75,7 @@ export class ClosingLoad {
     const disturbed = this.#disturb(disturbance, writer, leader)
     await scheduler.wait(arrivalMs)
     connection.write(writer.pipelineOf(sent))
-    // A reset would destroy the bytes that are on their way.
+    // Wait before the close, because a reset would destroy the bytes in flight.
     await scheduler.wait(arrivalMs)
     connection[ending]()
     await disturbed

@@ -22,23 +22,23 @@ import {
 import type { ClusterNode, SimulatedCluster } from '../cluster/index.ts'
 import { unlessLost } from './operator-calls.ts'
 
-/** How clients that write and close use one protocol. The functions that resolve with undefined have failed. */
+/** How clients that write and close use one protocol. A function resolves with undefined if it has failed. */
 export interface ClosingWriter {
   readonly name: string
-  /** Every node takes writes. */
+  /** True if every node takes writes and forwards them to the leader. */
   readonly isForwarded: boolean
   findLeader(): Promise<ClusterNode | undefined>
   /** The number of writes that have run so far. */
   count(leader: ClusterNode): Promise<number | undefined>
-  /** Nobody reads its replies. */
+  /** Opens a connection whose replies nobody reads. */
   connect(node: ClusterNode): Promise<Connection | undefined>
-  /** So many writes, between other requests. */
+  /** Returns the bytes of a pipeline with `count` writes between other requests. */
   pipelineOf(count: number): Uint8Array
   /** Resolves when the leader has run one request for about a second. */
   keepBusy?(leader: ClusterNode): Promise<void>
 }
 
-/** Of the counter, and of the topic. */
+/** The name of the Redis counter, and of the topic. */
 const name = 'closing'
 const patienceMs = 4_000
 /** In virtual time, a script takes as long as the memory that it asks for. */
@@ -57,7 +57,7 @@ const listOffsets = {
   read: readListOffsetsResponse,
 }
 
-/** Each INCR follows a SELECT, so it needs a commit of its own. */
+/** A Redis client that increments a counter. Each INCR follows a SELECT, so it needs a commit of its own. */
 export function redisWriter(cluster: SimulatedCluster, network: Network): ClosingWriter {
   const select = ['SELECT', '1']
   const call = async ({ name: host }: ClusterNode, args: readonly string[]): Promise<Reply | undefined> => {

@@ -34,17 +34,17 @@ export const healedPromises = {
 
 const clientHost = 'redis clients'
 /**
- * A long request of a client that must log in first is a protocol error, as in Redis. A new cluster refuses all requests until
- * each member has published its version.
+ * Errors that call a request invalid. Two are excused: a long request before the login is a protocol error, as in Redis, and a
+ * new cluster refuses all requests until each member has published its version.
  */
 const invalidRequest = /^(ERR(?! Protocol error| Consistent databases need this release)|WRONGTYPE|CROSSSLOT)/
 const retryAfterMs = 200
-/** The last is longer than a server waits for a leader. */
+/** The timeouts of clients. The last is longer than a server waits for a leader. */
 const patiencesMs = [500, 2_000, 15_000]
 const readerPatienceMs = 1_000
 const readEveryMs = 25
 const thinkTimesMs = [20, 50, 100]
-/** The search through the orders of a round is exponential in its calls without a reply. */
+/** A new round begins at these limits, because the search through its orders is exponential in its calls without a reply. */
 const roundLimits = { calls: 24, open: 5 }
 /** Differences of wall clocks without faults (redis-servers.ts), and with clocks that drift. */
 const clockErrorsMs = { exact: 210, drifting: 2_000 }
@@ -62,7 +62,7 @@ export class ConsistentLoad {
   readonly #fresh: FreshReader | undefined
   readonly #renames: RenameUser | undefined
   readonly #calls: AtomicCall[] = []
-  /** Those of the readers. They do not fill a round, because reads add nothing to its search. */
+  /** The calls of the readers. They do not count towards a round's limits, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
   readonly #heard: string[][] = []
   readonly #rounds = { data: 1, lock: 1 }
@@ -189,7 +189,7 @@ export class ConsistentLoad {
     return (await session.prepare(['SET', 'healed', session.host])) ? undefined : 'it acknowledges no write'
   }
 
-  /** A server that is left out may never learn that its client has gone. */
+  /** Pushes to each list on which a departed client waited. Servers that are left out may not know that it has gone. */
   async #pushToLeft(session: ConsistentSession, nodes: readonly ClusterNode[]): Promise<string | undefined> {
     const keys = this.#left
       .filter(({ host }) => nodes.some(({ name }) => name === host))
@@ -236,7 +236,7 @@ export class ConsistentLoad {
     return [...new Map(finals.map((call) => [call.round, call])).values()]
   }
 
-  /** Only reads. The other clients of a leader that is cut off soon wait for a write, and would not see what it shows. */
+  /** Runs a client that only reads. At a leader that is cut off, other clients soon block in a write and miss stale reads. */
   async #readAt(node: ClusterNode): Promise<void> {
     const { scheduler } = this.#cluster
     while (!this.#isStopped) {
@@ -294,7 +294,7 @@ export class ConsistentLoad {
     const host = node.name
     try {
       const connection = await RedisConnection.open(scheduler, this.#network, { host, port: redisPort })
-      // It fails until the user exists.
+      // AUTH fails until the user exists, so its reply is ignored.
       if (options.users) await connection.call(['AUTH', 'root', rootPassword], patienceMs)
       const name = `${client} at ${host}`
       const session = new ConsistentSession({

@@ -20,7 +20,7 @@ const lookMsMax = 5_000
 const thinkMs = 60
 const writerCount = 2
 const writePatienceMs = 1_000
-/** The empty databases exceed it. */
+/** A `maxmemory` that even the empty databases exceed. */
 const tinyLimit = '1'
 const policies: readonly string[] = ['allkeys-random', 'allkeys-lru', 'noeviction']
 
@@ -59,7 +59,7 @@ export class DatabaseOperator {
     await Promise.all(writers)
   }
 
-  /** Resolves with whether a change of the settings is acknowledged. */
+  /** Lifts the memory limit once, and resolves with whether that is acknowledged. */
   changeOnce(): Promise<boolean> {
     return this.#make({ kind: 'lift' })
   }

@@ -12,7 +12,7 @@ import { type ClusterNode, rootPassword, runsOtherCluster, type SimulatedCluster
 import type { AccessChanges } from './access-changes.ts'
 import { type GuestClients, guestsName, type Login } from './guest-clients.ts'
 
-/** It may write the key `guestsName`. */
+/** The role that may write the key `guestsName`. */
 export const writerRole = 'writer'
 
 /** The changes that take a permission away, and the protocols in which they do. Roles say nothing about topics. */
@@ -27,9 +27,9 @@ type Dismissal = keyof typeof protocolsOf
 const dismissalStream = 0xd15a
 const employedMsMax = 1_000
 const cutOffChance = 0.4
-/** Longer than a change waits for a node. */
+/** How long a node is cut off. It is longer than a change of permissions waits for a node. */
 const cutOffMs = 5_000
-/** Shorter than that wait, also by a fast clock. */
+/** A change that is acknowledged within this time has not given up on any node, even by a fast clock. */
 const confirmedMsMax = 2_500
 
 /** The rule for the topic of the guests. */
@@ -39,8 +39,8 @@ export function guestRule(user: string, permission: Acl['permission']): Acl {
 }
 
 /**
- * Creates one user after the other, lets it write at all nodes in all protocols, and takes its permission away. It then tries
- * everywhere again, at the moment of the acknowledgement. Before some dismissals, a node is cut off.
+ * Creates one user after the other, lets it write at all nodes in all protocols, and takes its permission away. The user then
+ * tries to write everywhere again, at the moment of the acknowledgement. Before some dismissals, a node is cut off.
  */
 export class Dismissals {
   readonly history: AccessHistory = { prohibitions: [], writes: [] }
@@ -56,20 +56,20 @@ export class Dismissals {
     this.#random = new SeededRandom(seed ^ dismissalStream)
   }
 
-  /** Call it when access control is stored as on. A cluster whose members are all back has at least one round. */
+  /** Runs the rounds. Call it once access control is on. A cluster whose members are all back has at least one round. */
   async run(): Promise<void> {
     const [cluster, changes] = [this.#cluster, this.#changes]
     const isOver = (): boolean => changes.isLate || (changes.isEnding && cluster.hasAbsentMember)
     do {
       if (isOver()) return
     } while (!(await this.#enableEverywhere()))
-    // The load of the topic is anonymous.
+    // Kafka is left out, because the load of the topic is anonymous.
     this.#prohibit(undefined, 'AuthEnable', ['etcd', 'redis'])
     for (let round = 1; !isOver() && (round === 1 || !changes.isEnding); round++)
       await this.#round({ name: `writer ${round}`, password: 'first' })
   }
 
-  /** Resolves with true if every node has confirmed it. Nothing holds for a node that is cut off and has not heard of it. */
+  /** Switches access control on, and resolves with whether every node has confirmed that. One that is cut off may not know. */
   async #enableEverywhere(): Promise<boolean> {
     const { scheduler } = this.#cluster
     const startMs = scheduler.now
@@ -84,7 +84,7 @@ export class Dismissals {
     const added = await this.#changes.call('UserAdd', user, 'user-exists')
     const granted = await this.#changes.call('UserGrantRole', role)
     await scheduler.wait(employedMsMax * this.#random.unit())
-    // This gives each node a fresh lease.
+    // A write makes each node renew the lease under which it trusts its copy of the permissions.
     this.#writeEverywhere(login)
     await scheduler.wait(10 * this.#cluster.options.networkDelayMs)
     this.#sometimesCutOff()
@@ -119,7 +119,7 @@ export class Dismissals {
     this.#writeEverywhere(login)
   }
 
-  /** Nobody waits for the responses: a node that is cut off holds a write for seconds. */
+  /** Tries a write at each node, without waiting for the responses: a node that is cut off holds a write for seconds. */
   #writeEverywhere(login: Login | undefined): void {
     const { scheduler, options } = this.#cluster
     const sentAt = scheduler.now
@@ -136,7 +136,7 @@ export class Dismissals {
     }
   }
 
-  /** The faults of the nemesis seldom fall between a lease and the change, and last that long. */
+  /** Sometimes cuts a node off before the change, because the nemesis seldom strikes at that moment and for that long. */
   #sometimesCutOff(): void {
     const { scheduler, network, options, nodes } = this.#cluster
     const spared = options.nodes === 1 ? nodes[0] : undefined

@@ -80,7 +80,7 @@ export class ExpiryLoad {
     }
   }
 
-  /** A deadline needs wall clocks that agree. In runs with Redis clients they already do. */
+  /** Synchronises the wall clocks, which a deadline needs. In runs with Redis clients they already agree. */
   #setClocks(): void {
     const { shared, nodes } = this.#cluster
     if (shared !== undefined) return
@@ -89,7 +89,7 @@ export class ExpiryLoad {
       machine.clock.setWall(wallMs + this.#random.between(0, 2 * clockErrorMsMax))
   }
 
-  /** A damaged or outdated member may need the others to stay up, and one that is left out must stay so. */
+  /** Whether all servers may be stopped. A damaged or outdated member may need the others, and one left out must stay so. */
   get #survivesOutage(): boolean {
     const { hasDamage, oldCopies, options } = this.#cluster
     return !hasDamage && oldCopies.size === 0 && !options.healsMajority && !options.members
@@ -98,8 +98,8 @@ export class ExpiryLoad {
   async #round(disturb: (isOver: () => boolean) => Promise<void>): Promise<void> {
     const endAt = this.#cluster.scheduler.now + roundMsMax
     const makers = [() => this.#lease(false), () => this.#lease(true)]
-    // Reads of the always-writable database are not linearizable. check-redis-strings.ts checks its TTLs.
-    // The load of eviction ends with a full database.
+    // Redis keys need a consistent database: reads of the always-writable one are not linearizable, and check-redis-items.ts
+    // checks its TTLs. A run with eviction ends with a full database.
     const { consistentRedis, redisExtras = [] } = this.#cluster.options
     if (consistentRedis && !redisExtras.includes('eviction')) makers.push(() => this.#redisKey())
     const created = await Promise.all(makers.map((make) => this.#create(make, endAt)))
@@ -110,7 +110,7 @@ export class ExpiryLoad {
     await disturbed
   }
 
-  /** Each attempt has a new subject, because a call that has failed may still happen. */
+  /** Creates something with a TTL. Each attempt has a new subject, because a call that has failed may still happen. */
   async #create(
     make: () => Subject,
     endAt: number,
@@ -140,7 +140,7 @@ export class ExpiryLoad {
     }
   }
 
-  /** All servers stand still together, so the leader stays: as in a busy program that embeds a node. */
+  /** Pauses all servers together again and again, so that the leader stays, as in a busy program that embeds a node. */
   async #stallRepeatedly(isOver: () => boolean): Promise<void> {
     const { scheduler, options } = this.#cluster
     for (;;) {
@@ -167,7 +167,7 @@ export class ExpiryLoad {
     for (const node of nodes) cluster.restart(node)
   }
 
-  /** It has no keys, so the checkers of the keys need not know it. */
+  /** Returns a lease as a subject. It has no keys, so the checkers of the keys need not know it. */
   #lease(hasDeadline: boolean): Subject {
     const id = leaseIdsFrom + BigInt(++this.#count)
     return {
@@ -204,7 +204,7 @@ export class ExpiryLoad {
     return result?.kind === 'answered' ? result.answer : undefined
   }
 
-  /** Undefined also for an error reply. */
+  /** Sends one command. Returns undefined without a reply, and for an error reply. */
   async #callRedis(args: readonly string[]): Promise<Reply | undefined> {
     const { scheduler, options } = this.#cluster
     const host = this.#paths.pickServer()?.node.name

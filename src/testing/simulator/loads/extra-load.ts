@@ -7,9 +7,9 @@ export interface ExtraSetup {
   readonly cluster: SimulatedCluster
   readonly random: SeededRandom
   isStopped(): boolean
-  /** Undefined if no server runs. */
+  /** Picks a server that runs, if there is one. */
   pickServing(): ClusterNode | undefined
-  /** Undefined if that fails. */
+  /** Connects to a node. Resolves with undefined if that fails. */
   connect(node: ClusterNode | undefined, patienceMs: number): Promise<ConsistentSession | undefined>
 }
 

@@ -18,14 +18,14 @@ interface Sessions {
 const counter = 'fresh:count'
 const patienceMs = 1_000
 const thinkMs = 150
-/** Less than a follower waits for a barrier. */
+/** The delay of the slowed link. It is less than a follower waits for a read barrier. */
 const slowLinkMs = 15
 const ttlMs = 60
-/** Reads begin so long before an expiry. */
+/** Reads begin this long before an expiry. */
 const earlyMs = 5
 const readCountMax = 30
 const witnessTtlMs = 60_000
-/** All keys expire by the same time, so the TTL of the witness tells how much of it has passed. */
+/** Creates the expiring key and a witness at the same time, so the witness's TTL tells how much time has passed. */
 const createScript = `redis.call('SET', KEYS[1], '', 'PX', ${witnessTtlMs})
 redis.call('HSET', KEYS[2], 'field', 'there', 'other', 'stays')
 if ARGV[1] == 'key' then return redis.call('PEXPIRE', KEYS[2], ${ttlMs}) end
@@ -62,7 +62,7 @@ export class FreshReader {
     const keepReading = async (): Promise<void> => {
       for (let left = readCountMax; left > 0 && isWriting; left--) await busy.read(['GET', counter])
     }
-    // No fault slows only one link of the leader. With that, the write overtakes the read index of the busy connection.
+    // No other fault slows a single link of the leader. It lets the write overtake the read index of the busy connection.
     const leader = this.#nodes().find(({ life }) => life?.server?.redisRaft?.role === 'leader')
     const slowFrom = leader?.name !== checked.host && random.chance(0.5) ? leader?.name : undefined
     if (slowFrom !== undefined) cluster.network.clog(slowFrom, checked.host, slowLinkMs)
@@ -98,7 +98,8 @@ export class FreshReader {
       if (value !== 'there') continue
       const facts = `${session.host} shows ${key} at ${cluster.scheduler.now.toFixed(1)}`
       if (goneCount > 0) this.violations.push({ promise: promises.back, facts })
-      // The next leader goes on from the last committed time, and a follower measures the time since it has asked the leader.
+      // Excused after an election, since a new leader goes on from the last committed time, and under clock faults, since a
+      // follower measures the time since it has asked the leader.
       else if (isDue && term === this.#latestTerm() && !hasClockFaults(cluster.options))
         this.violations.push({ promise: promises.late, facts })
     }

@@ -94,7 +94,7 @@ redis.register_function('${round}_count', function(keys) return {'${version}', r
     if (reply === undefined || error?.startsWith('OUTCOMEUNKNOWN')) return call.outcome
     const answer = { kind: 'answered', returnedAt: scheduler.now } as const
     if (error?.startsWith('ERR Function not found')) {
-      // It has only read that there is no version.
+      // For the model, the call has only read that there is no version.
       call.outcome = { ...answer, replies: [null] }
       this.calls[at] = { ...call, commands: commands.slice(0, 1) }
     } else
@@ -103,7 +103,7 @@ redis.register_function('${round}_count', function(keys) return {'${version}', r
     return call.outcome
   }
 
-  /** The search through the orders of a round is exponential in its calls without a reply. */
+  /** Returns the current round. Rounds are short, because their search is exponential in the calls without a reply. */
   #round(): string {
     const calls = this.calls.filter(({ round }) => round === `library${this.#roundCount}`)
     const open = calls.filter(({ outcome }) => outcome.kind === 'unknown')

@@ -22,7 +22,7 @@ const pauseMsMax = 600
 const thinkMs = 100
 /** The chance that a topic is used for another round. Some nodes do not know a new one. */
 const keepChance = 0.7
-/** After these, nothing was done. */
+/** Error codes after which the request has had no effect. */
 const notDone: readonly number[] = [errorCodes.notCoordinator, errorCodes.coordinatorLoadInProgress]
 const deleteGroups = {
   apiKey: apiKeys.deleteGroups,
@@ -76,7 +76,7 @@ export class GroupOperator {
     await committing
   }
 
-  /** It has one partition with two records. */
+  /** Creates a topic with one partition and two records. */
   async #createTopic(): Promise<Topic | undefined> {
     const wanted = {
       name: `grouped-${++this.#count}`,
@@ -96,7 +96,7 @@ export class GroupOperator {
     return response?.responses[0]?.partitionResponses[0]?.errorCode === errorCodes.none ? topic : undefined
   }
 
-  /** Resolves with false if an outcome is unknown. The next commit creates the group again. */
+  /** Deletes the consumer group and reads its offset. The next commit recreates it. Returns false if an outcome is unknown. */
   async #renewConsumers(topic: Topic): Promise<boolean> {
     const { cluster, random } = this.#calls
     const { scheduler } = cluster
@@ -117,7 +117,7 @@ export class GroupOperator {
     return true
   }
 
-  /** Resolves with false if an outcome is unknown. */
+  /** Configures the share group, fetches once and deletes it. Resolves with false if an outcome is unknown. */
   async #renewShares(topic: Topic): Promise<boolean> {
     const { random } = this.#calls
     const group = `${topic.name}-shares`
@@ -187,7 +187,7 @@ export class GroupOperator {
     }
   }
 
-  /** Any node that believes it is in charge, as a stale client would choose. */
+  /** Picks any node that believes it is the coordinator, as a stale client would. */
   #coordinatorOf(group: string): ClusterNode | undefined {
     return this.#calls.pick((wired) => leads(wired, wired.broker.coordinators.numberOf(group)))
   }

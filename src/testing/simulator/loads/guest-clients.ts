@@ -15,7 +15,7 @@ export interface Login {
 
 /** The key and the topic that guests write. Neither exists, so the other checkers see nothing of it. */
 export const guestsName = 'for-guests'
-/** Longer than a node waits for its lease, so that the client sees what becomes of a waiting write. */
+/** Longer than a node waits for the lease on its permissions, so that the client sees what becomes of a waiting write. */
 const patienceMs = 12_000
 const changeMsMax = 6_000
 
@@ -94,7 +94,7 @@ export class GuestClients {
     return life !== undefined && (await this.#paths.unary(call, life))?.kind === 'answered'
   }
 
-  /** A broker says that a topic is unknown only to a client that may write to it. */
+  /** Whether the broker allows a write. It says that a topic is unknown only to a client that may write to it. */
   #produce(node: ClusterNode, login: Login | undefined): Promise<boolean> {
     const topicData = [{ name: guestsName, partitionData: [{ index: 0, records: [] }] }]
     const request = { transactionalId: undefined, acks: -1, timeoutMs: patienceMs, topicData }
@@ -124,7 +124,7 @@ export class GuestClients {
     }
   }
 
-  /** It goes on after a failed login, because a node may not know that access control is on. */
+  /** Whether the node allows a DEL. It goes on after a failed login, because a node may not know that access control is on. */
   async #delete({ name: host }: ClusterNode, login: Login | undefined, database: number): Promise<boolean> {
     const connection = await RedisConnection.open(this.#cluster.scheduler, this.#network, {
       host,

@@ -6,7 +6,7 @@ import { type Channel, etcdWriters, redisWriters, type WriterProtocol } from './
 
 const impatientStream = 0x1397
 const clientHost = 'impatient clients'
-/** The guarantee begins at half a second. */
+/** The timeouts of the clients. The guarantee covers timeouts from half a second on. */
 const patiencesMs = [700, 1_000, 2_000]
 const writersPerProtocol = 2
 const pipelinedMax = 4
@@ -22,7 +22,7 @@ const cutBeforePauseMs = 200
 const unreadMs = 50
 /** The shortest freeze that a node notices, with a tick to spare. */
 const freezeMsMin = 2_500
-/** TCP retransmits so long after a freeze. If the peers did at the very moment of its end, the node could not notice it. */
+/** TCP retransmits this long after a freeze. If the peers did so at the very moment of its end, the node could not notice it. */
 const retransmissionMs = { peers: 50, clients: 1_000 }
 
 /**
@@ -45,7 +45,7 @@ export class ImpatientLoad {
   readonly #protocols: readonly WriterProtocol[]
   readonly #keys: { readonly key: WrittenKey; readonly protocol: WriterProtocol }[] = []
   readonly #unread: Violation[] = []
-  /** What waits for the node that is cut off from its clients. */
+  /** The deliveries that wait for a node which is cut off from its clients. */
   #held: { readonly node: ClusterNode; readonly deliveries: (() => void)[] } | undefined
   #running: Promise<void> = Promise.resolve()
 
@@ -169,7 +169,7 @@ export class ImpatientLoad {
     const { scheduler } = this.#cluster
     const random = this.#random
     const patienceMs = random.pick(patiencesMs)
-    // The other clients use no keys before `a`.
+    // Upper case sorts before `a`, where the keys of the other clients begin.
     const name = `${protocol.name.toUpperCase()}:${this.#keys.length + 1}`
     const key: WrittenKey = { name, kind: protocol.kind, writes: [], stored: undefined }
     this.#keys.push({ key, protocol })
@@ -208,7 +208,7 @@ export class ImpatientLoad {
   }
 }
 
-/** A node notices a partition within one and a half election timeouts, and a freeze of two. */
+/** Returns how long a hang must last for the node to notice: 1.5 election timeouts for a partition, two for a freeze. */
 function noticedAfterMs(hang: Hang, electionMs: number): number {
   if (hang === 'freeze') return Math.max(freezeMsMin, 3 * electionMs)
   return hang === 'cut with clients' ? 2 * electionMs : 0

@@ -5,13 +5,13 @@ import { errorOf, RedisConnection, redisPort } from '../clients/index.ts'
 import type { ClientPaths, ClusterNode, SimulatedCluster } from '../cluster/index.ts'
 import { unlessLost } from './operator-calls.ts'
 
-/** A client's way to one node. */
+/** A client's connection to one node. */
 export interface Channel {
-  /** Set if the protocol keeps the order of the writes that are under way. */
+  /** The name of the connection, if the protocol keeps the order of pipelined writes. */
   readonly connection: string | undefined
   /** Resolves with true if it is acknowledged. After its patience, the client closes the connection or cancels the call. */
   write(key: string, number: number): Promise<boolean>
-  /** Undefined if that fails. */
+  /** Returns the numbers that the key has, or undefined if the read fails. */
   read(key: string): Promise<readonly number[] | undefined>
   close(): void
 }
@@ -20,7 +20,7 @@ export interface Channel {
 export interface WriterProtocol {
   readonly name: string
   readonly kind: WrittenKey['kind']
-  /** Undefined if that fails. */
+  /** Connects to a node. Resolves with undefined if that fails. */
   open(node: ClusterNode, patienceMs: number): Promise<Channel | undefined>
 }
 

@@ -40,7 +40,7 @@ export class LinkedWriter {
     const { scheduler, random, partitions, thinkMs } = this.#setup
     while (!this.#isStopped) {
       const first = random.between(0, partitions)
-      // In two partition groups, if there are two.
+      // Half of the transactions write to two partitions, which are in different groups if there are two.
       const chosen = partitions > 1 && random.chance(0.5) ? [first, (first + 1) % partitions] : [first]
       const hasResponse = await this.#write(chosen, random.chance(0.3))
       await scheduler.wait(hasResponse ? 4 * thinkMs * random.unit() : retryAfterMs)

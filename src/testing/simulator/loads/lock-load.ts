@@ -8,7 +8,7 @@ import {
 } from '../checkers/index.ts'
 import { type CallResult, ClientPaths, type ServerRequest, type SimulatedCluster } from '../cluster/index.ts'
 
-/** The other clients read and watch these keys, but delete only later ones. */
+/** The name of the lock. The other clients read and watch its keys, but delete only keys that sort after them. */
 const lockName = 'door'
 /** Above the ids of all other leases. */
 const leaseIdsFrom = 2_000_000n

@@ -11,7 +11,7 @@ import {
 import { SimulatedProcess } from '../environment/index.ts'
 
 export const retryMs = 50
-/** Longer than a server lets a request wait, so that an operator seldom leaves one behind. */
+/** The timeout of calls. It is longer than a server lets a request wait, so that a call seldom outlives its caller. */
 export const patienceMs = 35_000
 
 /** How an operator and its clients reach the nodes of a run with data nodes. A result is undefined if the call has failed. */
@@ -57,7 +57,7 @@ export class OperatorCalls {
     return undefined
   }
 
-  /** Resolves when the work or its node has ended, so no work overlaps with the next. */
+  /** Runs `work` inside a random node. Resolves when the work or the node has ended, so no work overlaps with the next. */
   atAnyNode<Result>(work: (wired: WiredNode) => Promise<Result>): Promise<Result | undefined> {
     const node = this.random.pick(this.cluster.nodes)
     const { life, machine } = node
@@ -102,7 +102,7 @@ export class OperatorCalls {
     const connection = node && (await this.connectToRedis(node))
     if (connection === undefined) return undefined
     const logInAndUse = async (): Promise<Result> => {
-      // It fails until the user exists.
+      // AUTH fails until the user exists, so its reply is ignored.
       if (this.cluster.options.users) await connection.call(['AUTH', 'root', rootPassword], patienceMs)
       return use(connection)
     }

@@ -271,7 +271,7 @@ export class Operator {
     if (result?.kind === 'answered') this.#removed.add(id)
     else if (result?.kind === 'unknown') this.#maybeRemoved.add(id)
     else membership.isRemoved = wasRemoved
-    // The other groups take the vote first. After a failure, only they know when it is back.
+    // The other groups drop the member's vote first. After a failed removal, the simulator cannot tell when it is back.
     if (result?.kind === 'failed' && this.#cluster.hasOtherGroups) this.#maybeRemoved.add(id)
   }
 
@@ -289,7 +289,7 @@ export class Operator {
 
   /** Wipes a disk, if the others do not need it. The member restarts only if all others know its identity. */
   #wipe(members: readonly ListedMember[], victim: ListedMember): void {
-    // An abandoned removal leaves the other groups one vote short for some time, which only they know.
+    // An abandoned removal leaves the other groups one vote short for a time that the simulator cannot see.
     if (this.#cluster.hasOtherGroups) return
     const node = this.#nodeOf(victim)
     const { membership } = node

@@ -15,10 +15,10 @@ import {
 const observeEveryMs = 20
 const actEveryMs = 2_000
 const timeoutMs = 2_000
-/** The catalog must not change for so long. */
+/** The cluster is at rest when no placement has changed for this long. */
 const restMs = 8_000
 const killChance = 0.04
-/** A split has fewer steps than a move. */
+/** The chance of a kill at a step of a split. It is higher, because a split has fewer steps than a move. */
 const seedKillChance = 0.2
 const seedSteps: readonly string[] = ['group-seeded', 'group-handed-over']
 /** The log events at which a move can be interrupted. */
@@ -128,7 +128,7 @@ export class PlacementOperator {
     })
   }
 
-  /** Splits off half of a group, or one partition, even its only one. The child's number is always taken. */
+  /** Splits off half of a group, or one partition, even its only one. It proposes a child number that is already in use. */
   #split({ catalog, cluster: { placements }, broker }: WiredNode): Promise<void> {
     const random = this.#random
     return catalog.update(timeoutMs, () => {
@@ -161,7 +161,7 @@ export class PlacementOperator {
     )
     if (victims.length === 0) return
     const victim = random.pick(victims)
-    // A program cannot end while it logs. A child that was handed over runs for a tick or two without a snapshot.
+    // The kill is delayed, since a program cannot end while it logs. A child group runs a tick or two without a snapshot.
     const withinMs = event === 'group-handed-over' ? options.tuning.electionMs / 5 : 2
     scheduler.after(withinMs * random.unit(), () => {
       if (scheduler.now >= options.chaosMs || victim.life === undefined) return

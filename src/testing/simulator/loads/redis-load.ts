@@ -23,11 +23,11 @@ const clientHost = 'redis clients'
 const login = ['AUTH', 'root', rootPassword]
 const retryAfterMs = 200
 const replyMsMax = 6_000
-/** Shorter pauses would cost more time than they find. */
+/** The shortest pause of a client. Shorter ones would cost time and find few more bugs. */
 const thinkMsMin = 80
 
 const converted = 'Redis data: a healed cluster completes the conversion of database 0'
-/** The servers of a new cluster have reached each other by then. */
+/** The servers of a new cluster have reached each other after this time. */
 const startMsMax = 1_500
 const ownStepCount = 10
 
@@ -128,7 +128,7 @@ export class RedisLoad {
     }
   }
 
-  /** Resolves with false if it is not complete at the deadline. */
+  /** Waits for the conversion of database 0. Resolves with false if it is not complete at the deadline. */
   async #untilConverted(deadline: number): Promise<boolean> {
     const { scheduler } = this.#cluster
     const behind = (): ClusterNode | undefined =>
@@ -191,7 +191,7 @@ export class RedisLoad {
     return { host: name, copy }
   }
 
-  /** With sharded data, a request can run anywhere. So it counts as a replica of its own. */
+  /** With sharded data, a request can run at any node. So each request counts as a replica of its own. */
   #traceCopy(member: RedisMember): () => string {
     if (this.#servers.replicationFactor === 'all') return () => member.copy
     const [name, copies] = [`request ${this.#traces.size + 1} at ${member.copy}`, new Set<string>()]
@@ -210,13 +210,13 @@ export class RedisLoad {
       const opened = await RedisConnection.open(this.#cluster.scheduler, this.#network, address)
       connection = opened
       if (this.#cluster.marks.has('access control on')) {
-        // A data member learns of the users from its copy of the catalog.
+        // Wait until the node requires a login: a data member learns of the users only from its copy of the catalog.
         if (!errorOf(await opened.call(['GET', 'set'], replyMsMax))?.startsWith('NOAUTH')) return undefined
         await opened.call(login, replyMsMax)
       }
       const { replicationFactor } = this.#servers
       if (replicationFactor !== 'all' && this.#servers.mode === 'always-writable') {
-        // Clients do not see what a member has taken for others until they have it.
+        // WAIT comes first: writes that a member has taken for other replicas are not visible until those have them.
         const others = Math.min(replicationFactor, this.#healable().length) - 1
         if ((await opened.call(['WAIT', `${others}`, '1000'], replyMsMax)) !== others) return undefined
       }

@@ -8,8 +8,8 @@ const nameCount = 4
 const verdictPrefix = 'verdict: '
 
 /**
- * One list moves from name to name, and has the last numbers of a counter. The script checks that. With an argument, it then adds
- * a number, and gives the list that name. The elements are long, because a small value would be copied.
+ * The script checks that one list exists under exactly one name, and holds the last numbers of a counter. With an argument, it
+ * then adds a number, and gives the list that name. The elements are long, because a small value would be copied.
  */
 const script = `local count, names = tonumber(redis.call('GET', 'moving:count') or '0'), {}
 for number = 1, ${nameCount} do

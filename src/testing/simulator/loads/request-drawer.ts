@@ -118,7 +118,7 @@ export class RequestDrawer {
     }
   }
 
-  /** `used`: keys that the surrounding transaction already changes. */
+  /** Draws a transaction. `used` has the keys that the surrounding transaction already changes. */
   #transaction(used: Set<string>, depth: number): ModelTransaction {
     const random = this.#random
     // Both branches may change the same key, because only one of them is executed.

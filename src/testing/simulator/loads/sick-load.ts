@@ -3,12 +3,12 @@ import { checkHandover, type SeenLeader, type SickSpell, type Violation } from '
 import type { ClusterNode, Journal, SimulatedCluster } from '../cluster/index.ts'
 
 const sickStream = 0x51c4
-/** By then, the groups are at their preferred leaders. */
+/** After this time, the groups are at their preferred leaders. */
 const calmMs = 8_000
 const lookMs = 250
-/** Thirty seconds in which a node still announces its sickness, and time to notice the cure and to tell the others. */
+/** A node announces that it is degraded for thirty more seconds. The rest is time to notice the cure and tell the others. */
 const returnMsMax = 45_000
-/** The nodes of a cluster that is sick as a whole do not fall ill at the same instant. */
+/** When all nodes degrade, they do so within this time of each other. */
 const staggerMsMax = 300
 /** A shortage may end for a while, and come again. */
 const respite = { afterMs: 7_000, ms: 8_000 }
@@ -16,11 +16,11 @@ const respite = { afterMs: 7_000, ms: 8_000 }
 const causes = ['short disk', 'short memory', 'slow disk', 'stalled disk'] as const
 type Cause = (typeof causes)[number]
 
-/** Below an election timeout, a disk never counts as hung. */
+/** The range of sync times for each cause. Below an election timeout, a disk never counts as hung. */
 const syncsMs = { 'slow disk': [600, 900], 'stalled disk': [1_500, 3_000] } as const
 
 /**
- * Makes one node sick, or all alike, and cures them when the faults end. The other loads check that nothing is lost meanwhile.
+ * Degrades one node, or all alike, and cures them when the faults end. The other loads check that nothing is lost meanwhile.
  * The bounds for the leaderships are checked only in runs without other faults.
  */
 export class SickLoad {
@@ -89,7 +89,7 @@ export class SickLoad {
     const own = present(resources?.get(name), 'a run with sick nodes has budgets')
     if (cause === 'short memory') own.memoryShare = isSick ? 0.97 : 0
     else if (cause === 'short disk') own.freeReserves = isSick ? random.pick([0.45, 0.9]) : 10
-    // `heal` of the cluster ends it.
+    // A slow disk is cured by the cluster's `heal`.
     else if (isSick) {
       const [least, most] = syncsMs[cause]
       machine.disk.setLatency((_operation, _bytes, isDurable) =>

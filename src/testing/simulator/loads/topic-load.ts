@@ -37,12 +37,12 @@ import { LinkedWriter, type LinkedWriterSetup } from './linked-writer.ts'
 
 /** The host on which all clients run. No fault cuts it off, but its connections break. */
 const clientHost = 'clients'
-/** Shorter pauses would cost more time than they find. */
+/** The shortest pause of a client. Shorter ones would cost time and find few more bugs. */
 const thinkMsMin = 50
 const retryAfterMs = 100
-/** Faults that allow to kill a coordinator. */
+/** In runs with one of these faults, the load may kill a coordinator. */
 const killingFaults: readonly FaultKind[] = ['crash', 'kill', 'ambush']
-/** A coordinator needs about as long to end a transaction. */
+/** A coordinator needs about this long to end a transaction. */
 const endingMs = 50
 
 /** The producers and consumers of a run, and what they saw. */
@@ -137,7 +137,7 @@ export class TopicLoad {
     const { scheduler } = this.#cluster
     for (const client of this.#all) client.stop()
     if (!this.#servers.areUsed) return
-    // A cluster has topics when each member has said once that it knows them. One that stays away may not have said it.
+    // A cluster has topics only once each member has announced support for them. One that stays away may not have.
     const isAway = ({ isLeftOut, isLost }: ClusterNode): boolean => isLeftOut || isLost
     if (!this.#servers.isCreated && this.#cluster.nodes.some(isAway)) return
     await this.#until(this.#running, deadline)
@@ -257,7 +257,7 @@ export class TopicLoad {
       }
       this.#addDeleted(partition, values, first ?? 0)
       all.push(values)
-      // The checker compares it with what the producer was told.
+      // The checker compares this lookup with what the transactional producer was told.
       while ((await reader.lookUp(transactionalGroup, partition)) === undefined) {
         if (scheduler.now >= deadline) return undefined
         await scheduler.wait(retryAfterMs)
@@ -278,7 +278,7 @@ export class TopicLoad {
       values[offset] = this.#servers.valueAt(partition, offset) ?? 'a record that no server had'
   }
 
-  /** The files of a server get the records some time after they were acknowledged. */
+  /** Waits until the files of each server have all records. They get them some time after the acknowledgement. */
   async #compareFiles(final: readonly (readonly string[])[], deadline: number): Promise<void> {
     const { scheduler } = this.#cluster
     const { healableNodes, dataMembers, placed } = this.#cluster
@@ -293,7 +293,7 @@ export class TopicLoad {
     }
   }
 
-  /** Damaged records are repaired when somebody reads them. */
+  /** Returns what the files of a server lack. A damaged server reads them first, because a read repairs damaged records. */
   async #lackingOf(node: ClusterNode, final: readonly (readonly string[])[]): Promise<string | undefined> {
     const isReadable = !node.isDamaged || (await this.#servers.readFiles(node.name))
     return isReadable ? this.#compareFilesOf(node, final) : `${node.name} cannot read all of its records`

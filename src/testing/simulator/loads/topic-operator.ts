@@ -87,7 +87,7 @@ export class TopicOperator {
     return { topic: await broker.configureTopic(name, () => configuration, timeoutMs) }
   }
 
-  /** A phase counts only if the topic is still the same at its end: a node that has died may have sent a creation. */
+  /** Records a phase, but only if the topic is still the same at its end: a node that has died may have sent a creation. */
   async #watch({ topic }: Change): Promise<void> {
     const { scheduler } = this.#calls.cluster
     const since = scheduler.now
@@ -107,7 +107,7 @@ export class TopicOperator {
     }
   }
 
-  /** Undefined if that takes too long. */
+  /** Reads the records and commits of all partitions. Returns undefined if that takes too long. */
   async #lookAt(topic: Topic): Promise<readonly SeenPartition[] | undefined> {
     const endMs = this.#calls.cluster.scheduler.now + lookMsMax
     const offsets = await this.#retry(({ broker }) => broker.groups.offsets(idleGroup, timeoutMs), endMs)
@@ -132,7 +132,7 @@ function keepsAll({ configuration }: Topic): boolean {
   return Object.keys(configuration).every((name) => name in keepingAll)
 }
 
-/** Error `not-leader`. A node may know the topic with a later split, or not at all. */
+/** Reads a partition at its leader. The node may know the topic after a split, or not at all. Error `not-leader`. */
 async function readPartition(
   { broker }: WiredNode,
   created: Topic,

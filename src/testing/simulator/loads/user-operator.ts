@@ -38,7 +38,7 @@ export class UserOperator {
     const { scheduler } = cluster
     const isEnabled = (): boolean => this.#calls.pick(({ access }) => access.control.isEnabled) !== undefined
     while (!isStopped() && !isEnabled()) await scheduler.wait(retryMs)
-    // Undefined unless it was acknowledged: another change may take effect later.
+    // The last password that was acknowledged. After a change without an acknowledgement, it stays as it is.
     let current: string | undefined
     for (let count = 1; !isStopped(); count++) {
       const password = current !== undefined && random.chance(0.4) ? undefined : `password${count}`
@@ -58,7 +58,7 @@ export class UserOperator {
     }
   }
 
-  /** A subscriber that is still connected replies to a request, if only with an error. */
+  /** Checks that subscribers with an ended login were disconnected. One that is not replies to PING, if only with an error. */
   async finish(): Promise<void> {
     const ended = new Set(this.history.prohibitions.map((prohibition) => prohibition.user))
     const doubtful = () =>
@@ -77,7 +77,7 @@ export class UserOperator {
     for (const node of this.#calls.serving()) void unlessLost(this.#write(node, password))
   }
 
-  /** Nobody waits for the replies: a node that is cut off holds a request for seconds. */
+  /** Writes and subscribes at each node, without waiting: a node that is cut off holds a request for seconds. */
   #use(password: string): void {
     for (const node of this.#calls.serving()) {
       void unlessLost(this.#write(node, password))
@@ -111,7 +111,7 @@ export class UserOperator {
   }
 }
 
-/** The cluster neither tells nor waits for a node that it has removed. */
+/** Whether the node is still a member. The cluster neither tells nor waits for a node that it has removed. */
 function isMember({ membership }: ClusterNode): boolean {
   return membership?.isRemoved === false
 }

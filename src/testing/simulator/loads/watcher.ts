@@ -106,7 +106,7 @@ export class SimulatedWatcher {
     this.#reopen()
   }
 
-  /** All earlier revisions were received, or have no events for this watch. */
+  /** The first revision that is still missing. All earlier ones were received, or have no events for this watch. */
   get nextRevision(): number {
     return this.#next
   }

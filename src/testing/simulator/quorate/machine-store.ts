@@ -31,7 +31,7 @@ export function storeOf(data: ServerSetup['data']): StoreBackend {
 /**
  * The state store of one machine. It loses data in a power cut as the disk does, and its commits take as long.
  *
- * A defragmentation renames directories. So the directory of each copy has an empty file, whose name is the number of its rows in
+ * A defragmentation renames directories. So the directory of each copy has an empty file, whose name is the key of its store in
  * `#backends`. A directory without a file has the number 0.
  */
 class MachineStore {

@@ -26,7 +26,7 @@ import { EtcdClient } from './etcd-client.ts'
 import { machineBudget } from './machine-budget.ts'
 import { configOf, platformOf } from './quorate-setup.ts'
 
-/** Terms for callers that give none. */
+/** The timeout and cancellation for callers that give none. */
 const defaultTerms: CallTerms = { timeoutMs: 4_000, onCancel: () => undefined }
 /** How long running calls may take to end before the node stops. */
 const drainMs = 200

@@ -87,7 +87,7 @@ export function platformOf(
   budget?: NodeBudget,
 ): NodePlatform {
   const { world, logger, topics } = setup
-  // The digest only names scripts.
+  // CRC-32C replaces SHA-1, whose digest only names scripts.
   const sha1 = (bytes: string): string => crc32c(bytesFromLatin1(bytes)).toString(16).padStart(40, '0')
   return {
     ...world,
