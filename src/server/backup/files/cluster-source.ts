@@ -1,6 +1,6 @@
 import type { BackupSource } from '../../../kafka/backup/index.ts'
 
-/** It has either keys or rows. */
+/** One message of a cut. It has either a piece of the key snapshot or rows of the topic list, never both. */
 export interface CutPart {
   readonly keys: Uint8Array
   readonly revision: number
@@ -14,11 +14,11 @@ export interface ClusterSource extends BackupSource {
   /** A snapshot in etcd's format. The last part is the SHA-256 of the others. */
   keys(): AsyncIterable<Uint8Array>
   /**
-   * Like `open`, but first the parts of the keys that belong to that state, with their revision. A base does without this,
-   * because its increments make the cut.
+   * Yields a cut: the key snapshot with its revision, and then the rows of `open` as of the same state. The source of a base
+   * lacks this method, because its increments make the cut.
    */
   cut?(): AsyncGenerator<CutPart, void, void>
-  /** The last part has the summary. */
+  /** Yields the Redis data in messages. The last message has the summary. */
   redis(offline?: readonly number[]): AsyncIterable<{
     readonly updates: Uint8Array
     readonly image: Uint8Array

@@ -2,8 +2,9 @@ import { QuorateError } from '../../../base/util/index.ts'
 import type { ClusterSource } from './cluster-source.ts'
 
 /**
- * Calls `work` with a source whose `keys` and `open` are of one cut. It must call each once, in this order. If `source` has no
- * `cut`, `work` gets `source` itself, and no revision. Error `unimplemented`: the server has sent no keys with the topics.
+ * Calls `work` with a source whose `keys` and `open` show one consistent state, a cut. `work` must call each once, in this order.
+ * If `source` has no `cut`, `work` gets `source` itself, and no revision. Error `unimplemented`: the server has sent no keys with
+ * the topics.
  */
 export async function withCut<Result>(
   source: ClusterSource,

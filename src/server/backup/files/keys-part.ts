@@ -11,19 +11,19 @@ import {
 import type { BackupFile } from './snapshot-file.ts'
 
 export interface KeysPart {
-  /** Of the file without the checksum at its end, in hex. */
+  /** SHA-256 of the file without the checksum at its end, in hex. */
   readonly sha256: string
   readonly bytes: number
   readonly revision: number
   readonly keyCount: number
   readonly userCount: number
-  /** Missing if there is no queue. */
+  /** Missing if the backup has no job queue. */
   readonly jobs?: JobCounts
 }
 
 const shownUsersMax = 5
 
-/** Reads the whole file. Error: `data-damaged`. */
+/** Returns the counts and the hash for the manifest. Reads the whole file. Error: `data-damaged`. */
 export function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
   const { revision, totalKey, totalSize } = backupStatus(backup)
   const [userCount, jobs] = [backupUsers(backup).length, countJobs(backup.jobRows())]

@@ -62,7 +62,7 @@ const manifestShape: JsonShape = {
     'consistent?': { ...fileShape, 'shards?': [{}] },
   },
 }
-/** The files of one save. */
+/** Matches the files that belong to one save, and captures its number. */
 const partForm = /^(?:keys|redis|consistent|list)\.(\d+)(?:\.db|\.db\.part|\.new)?$/
 const otherForm = /^(?:manifest(?:\.new)?|topics|lock(?:\..+)?|lost\+found)$/
 
@@ -116,7 +116,7 @@ export function decodeManifest(text: string, directory: string): Manifest {
     throw new QuorateError('format-unsupported', `${directory} was saved by a later version of Quorate`)
   const problem = shapeProblem(manifest, manifestShape, 'manifest')
   if (problem !== undefined) throw damaged(problem)
-  // It names files, also those that the next save removes.
+  // The number selects files, also those that the next save removes.
   if (!Number.isSafeInteger(manifest.number) || manifest.number < 0)
     throw damaged('manifest.number is no count')
   return manifest
@@ -131,7 +131,7 @@ export async function writeManifest(disk: Disk, directory: string, manifest: Man
 export async function requireOwnDirectory(disk: Disk, directory: string): Promise<void> {
   if (hasManifest(directory)) return
   const foreign = (await disk.list(directory)).find((name) => !partForm.test(name) && !otherForm.test(name))
-  // The last one is the list of `quorate snapshot save --topics`.
+  // `topics/topics` is the list that `quorate snapshot save --topics` writes.
   const found = foreign ?? ((await disk.exists(`${directory}/${topicsName}/topics`)) ? topicsName : undefined)
   if (found === undefined) return
   throw new QuorateError(

@@ -1,6 +1,6 @@
 /**
- * The parts of a backup with the Redis data. Both files have the shape `(u32 size | piece)*`. A piece is some updates of the
- * always-writable database in one, and a chunk of a snapshot of the consistent databases in the other.
+ * The parts of a backup with the Redis data. Both files have the shape `(u32 size | piece)*`. In the file `redis`, a piece is
+ * some updates of the always-writable database. In `consistent`, it is a chunk of a snapshot of the consistent databases.
  */
 import { createHash } from 'node:crypto'
 import { statSync } from 'node:fs'
@@ -59,7 +59,7 @@ export async function saveRedis(
   }
 }
 
-/** It creates its file at the first need. */
+/** Writes a file of pieces and hashes it. The file is created on first use. */
 class PieceWriter {
   bytes = 0
   readonly #disk: Disk

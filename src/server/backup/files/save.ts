@@ -44,7 +44,7 @@ interface Target {
   readonly directory: string
   readonly number: number
   readonly before: Pick<TopicsPart, 'directories'> | undefined
-  /** Always a local file, because the check of the keys jumps around in it. */
+  /** Where the key snapshot is written. It is always a local file, because its check needs random access. */
   readonly keysPath: string
 }
 
@@ -71,13 +71,16 @@ export async function saveInDirectory(saved: SavedCluster, directory: string): P
   }
 }
 
-/** Only the keys pass through the directory `scratch`. Errors: those of `BackupStore.save`, the source and the disk. */
+/**
+ * Saves into an object store. Only the keys pass through the local directory `scratch`. Errors: those of `BackupStore.save`, the
+ * source and the disk.
+ */
 export async function saveInStore(
   saved: SavedCluster & SaveRequest,
   store: BackupStore,
   scratch: string,
 ): Promise<Manifest> {
-  // Otherwise the requests of a continuous backup would grow with the partitions.
+  // A base packs these small files together. Otherwise its requests to the store would grow with the partitions.
   const isPacked = (name: string): boolean => saved.link !== undefined && name === unfinishedBatchesName
   const { manifest } = await store.save({ ...saved, isPacked }, async (disk, number, before) => {
     const [keysPath, paths] = [partPaths(scratch, number).keys, partPaths(disk.path, number)]
@@ -120,8 +123,9 @@ async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manif
 }
 
 /**
- * The order matters. The keys have what share consumers wrote before their saved acknowledgements, and the Redis data has what
- * consumers wrote before the saved offsets. Without a cut, the topics come after the keys, and so have all records of these.
+ * Saves keys, topics and Redis data, and the order matters. The keys have what share consumers wrote before their saved
+ * acknowledgements, and the Redis data has what consumers wrote before the saved offsets. Without a cut, the topics are read
+ * after the keys, and so have every record that a saved transaction of keys has produced.
  */
 async function saveParts(
   { source }: SavedCluster,
@@ -138,7 +142,7 @@ async function saveParts(
         const keys = await checkKeys()
         return { keys, topics: await saveTopics(keys.revision) }
       }
-      // The check can take minutes, during which the connection of the cut would be idle.
+      // The keys are checked last. That can take minutes, during which the connection of the cut would be idle.
       const topics = { ...(await saveTopics(cutRevision)), isCut: true } as const
       return { keys: await checkKeys(), topics }
     }),

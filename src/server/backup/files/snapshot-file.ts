@@ -15,7 +15,7 @@ import { messageOf, QuorateError } from '../../../base/util/index.ts'
 import { type Backup, changesAfter, openBackup } from '../../../etcd/backup/index.ts'
 import type { BoltSource } from '../../../etcd/bbolt/index.ts'
 
-/** Files of `etcdctl snapshot save` end with a checksum. All of their other parts have a multiple of this size. */
+/** A file of `etcdctl snapshot save` is a multiple of this size, followed by a checksum. */
 const blockBytes = 512
 const checksumBytes = 32
 const partBytes = 1024 * 1024
@@ -80,9 +80,9 @@ function* readEach(directory: string, names: readonly string[]): Generator<Uint8
 
 /** A backup on the disk. */
 export class BackupFile implements BoltSource {
-  /** Without the checksum at the end. */
+  /** The size in bytes, without the checksum at the end. */
   readonly size: number
-  /** A copy of a database file of etcd has none. */
+  /** False for a copy of etcd's database file, which ends with no checksum. */
   readonly hasChecksum: boolean
   /** SHA-256 of the content, in hex. Empty before `verify`. */
   sha256 = ''

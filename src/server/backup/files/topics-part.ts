@@ -34,7 +34,7 @@ interface SavedKeys {
 }
 
 export interface SavedTopics extends TopicBackup {
-  /** Has its files, and the local ones. */
+  /** The disk on which both the files of the backup and local files can be opened. */
   readonly disk: Disk
 }
 
@@ -125,7 +125,7 @@ export async function* restoredGroups(
   }
 }
 
-/** Returns the number of bytes. */
+/** Runs `work` with a progress line that ends with `done`. Returns the bytes that `work` has reported. */
 async function withProgress(
   done: string,
   work: (advance: (bytes: number) => void) => Promise<unknown>,
