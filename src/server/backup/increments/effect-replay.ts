@@ -3,8 +3,8 @@ import { effectSeries } from './redis-changes.ts'
 import type { Replay } from './replay.ts'
 
 /**
- * The chunks of a Redis group: those of the base, and then those of the increments. The first increments repeat effects that the
- * base has. That does no harm after the last rename among these, so all up to that one are left out.
+ * Yields the chunks of a Redis group: those of the base, and then those of the increments. The first increments repeat effects
+ * that the base has. Repeating is harmless except across a rename, so the effects up to the last rename in the base are left out.
  */
 export function* replayedEffects(replay: Replay, group: number): Iterable<Uint8Array> {
   const series = effectSeries(group)

@@ -25,7 +25,7 @@ export interface Frame {
   readonly bytes: Uint8Array
 }
 
-/** Undefined marks a pause in long work. */
+/** A stream of frames. An undefined item lets the consumer yield the event loop during long work. */
 export type Frames<Result> = AsyncGenerator<Frame | undefined, Result, void>
 
 export function frameOf(kind: Frame['kind'], name: string, bytes: Uint8Array = emptyBytes): Frame {

@@ -15,7 +15,8 @@
  * 1. The nodes keep little for the backup. A series that they can no longer continue is restarted with all its data.
  * 2. Increments may overlap their base: a replay may begin at any cursor from before the base began.
  * 3. A replay is exact from the first increment on that began after the end of the base, and has all rows.
- * 4. An older part of that increment is in the base, as of the same time. A later one is in the increment before its outage.
+ * 4. The base has the offline parts of that increment, as of the same time. A part that goes offline later is in the increment
+ *    before its outage.
  *
  * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
  * `offline-watch` finds offline groups, and `older-parts` has the rules for their data.

@@ -3,7 +3,7 @@ import { type JobRowChange, jobChunksOf } from '../../../etcd/backup/index.ts'
 import type { ConsistentCore, JobTracker } from '../../../etcd/mvcc/index.ts'
 import { type Frame, frameOf } from './frames.ts'
 
-/** Chunks of rows that were written or deleted. The last one with a key counts. */
+/** The series with chunks of job rows that were written or deleted. For each key, the last row wins. */
 export const jobSeries = 'jobs'
 
 const trackedBytesMax = 64 * 1024 * 1024
@@ -14,7 +14,7 @@ const trackedBytesMax = 64 * 1024 * 1024
  */
 export class JobChanges {
   readonly #tracker: JobTracker
-  /** The series and the tracker together have the table. */
+  /** Whether the saved series plus the tracked changes give the whole table, so that the series needs no restart. */
   #isContinued = false
 
   constructor(core: Pick<ConsistentCore, 'trackJobs'>, bytesMax: number = trackedBytesMax) {
@@ -47,14 +47,14 @@ export class JobChanges {
     }
   }
 
-  /** Returns the frames that bring the series to this moment, and pauses. Error: `overloaded`. */
+  /** Returns the frames that bring the series to this moment, with pauses between them. Error: `overloaded`. */
   cut(): Iterable<Frame | undefined> {
     if (this.#tracker.isLost)
       throw new QuorateError('overloaded', 'the job queues have changed too much while an increment was read')
     return framesOf(this.#tracker.cut())
   }
 
-  /** The caller has all frames of the last `cut`. */
+  /** Drops the tracked changes. Call it once all frames of the last `cut` are consumed. */
   saved(): void {
     this.#tracker.release()
     this.#isContinued = true

@@ -10,7 +10,7 @@ export interface KeysHead {
   readonly compactRevision: number
 }
 
-/** Snapshots that have only changes. An empty chunk follows each. */
+/** The series of the keys. It has snapshots with only the changes since the one before, each followed by an empty chunk. */
 export const keySeries = 'keys'
 export const keysHeadRow: RowKind<string> = { prefix: 'keys', nameOf: () => '', encode: utf8Encode }
 export const accessRows: RowKind<CatalogEntry> = catalogRows('access/')
@@ -24,7 +24,7 @@ export const leaseRows: RowKind<LeaseRecord> = {
 /** The changes of the keys up to one moment, with its leases and users. */
 export interface KeyCut {
   readonly revision: number
-  /** Later transactions deliver their records under larger names. */
+  /** The log position of the cut as a name in the outbox. The records of later transactions have larger names. */
   readonly place: string
   changes(rows: RowSet): Frames<void>
   close(): void
@@ -36,12 +36,12 @@ export interface WholeKeyCut extends Pick<KeyCut, 'revision' | 'place'> {
 }
 
 export function cutWholeKeys(core: ConsistentCore): WholeKeyCut {
-  // Without changes it opens no snapshot, but it fails while the state is being replaced.
+  // This `cutKeys` has no changes and so opens no snapshot, but it fails while the state is being replaced.
   const { revision, place } = cutKeys(core, core.revision)
   return { revision, place, snapshot: core.openSnapshot() }
 }
 
-/** Since the revision `saved`. The caller must call `close`. */
+/** Captures the changes of the keys since the revision `saved`. The caller must call `close`. */
 export function cutKeys(core: ConsistentCore, saved: number | undefined): KeyCut {
   assert(!core.isApplying, 'keys are cut between two commands')
   const leases = core.leaseRecords()

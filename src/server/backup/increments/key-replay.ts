@@ -24,7 +24,7 @@ export function* replayedKeys(replay: Replay, base: Base): Generator<StateItem, 
   for (const lease of leases.sort((left, right) => Number(left.id - right.id))) yield { kind: 'lease', lease }
   for (const [name, value] of replay.rows(accessRows.prefix))
     yield { kind: 'catalog', entry: { name, value, version: restoredPlace.appliedIndex } }
-  // With its compacted history, the restored store could exceed its quota.
+  // Compacted history is left out, because with it the restored store could exceed its quota.
   const survivors = survivorsOf(changesOf(replay, base), head.compactRevision)
   const gaps = new RevisionGaps()
   for (const change of changesOf(replay, base)) {
@@ -38,7 +38,7 @@ export function* replayedKeys(replay: Replay, base: Base): Generator<StateItem, 
   gaps.check(head)
 }
 
-/** The revision of each key that existed before `compactRevision`. */
+/** Returns the keys that existed just before `compactRevision`, each with the revision of its last put. */
 function survivorsOf(changes: Iterable<Change>, compactRevision: number): ReadonlyMap<string, number> {
   const survivors = new Map<string, number>()
   for (const { revision, record } of changes) {
@@ -61,7 +61,7 @@ function* changesOf(replay: Replay, base: Base): Iterable<Change> {
   }
 }
 
-/** Returns the revision of the base. */
+/** Yields the changes of the base, and returns its revision. */
 function* changesOfBase(base: Base): Generator<Change, number, void> {
   for (const items = base.items(); ;) {
     const { done, value } = items.next()

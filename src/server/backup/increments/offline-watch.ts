@@ -16,9 +16,9 @@ export interface WatchedGroups {
 /** Resolves if the group has a majority. */
 type Probe = (timeoutMs: number) => Promise<unknown>
 
-/** An election takes far less. */
+/** A group counts as offline after this long without a response. An election takes far less. */
 const silenceMs = 10_000
-/** An increment does not wait longer for an offline group. A later response counts for the next one. */
+/** How long an increment waits for an offline group to return. A later response counts for the next increment. */
 const returnMs = 250
 const retryMs = 200
 const confirmMsMax = 5_000
@@ -26,7 +26,7 @@ const confirmMsMax = 5_000
 /** Knows which groups a continuous backup leaves out. A healthy cluster is never probed. */
 export class OfflineWatch {
   readonly #groups: WatchedGroups
-  /** With the probe that is under way. Undefined before the first increment. */
+  /** The offline groups, each with its running probe, if any. Undefined before the first increment. */
   #offline: Map<number, Promise<void> | undefined> | undefined
   #hasFailed = false
 
@@ -39,7 +39,7 @@ export class OfflineWatch {
     this.#hasFailed = true
   }
 
-  /** `known`: those that the last increment has left out. Errors: those of `Catalog.confirm`. */
+  /** Returns the groups to leave out. `known`: those that the last increment has left out. Errors: those of `Catalog.confirm`. */
   async offline(known: readonly number[]): Promise<readonly number[]> {
     this.#offline ??= new Map(known.map((group) => [group, undefined]))
     const offline = this.#offline
@@ -77,7 +77,7 @@ export async function silentGroups(
       (await within(groups.time, waitMs, responds(probe, groups.time, waitMs))) ? [] : [group],
     ),
   )
-  // To a node that is cut off, all groups are silent.
+  // A node that is cut off would find all groups silent, so it must prove that it reaches the core.
   await groups.catalog.confirm(confirmMsMax)
   return silent.flat()
 }
@@ -108,7 +108,7 @@ async function responds(probe: Probe, time: Time, waitMs: number): Promise<boole
     } catch (error) {
       if (!isQuorateError(error)) throw error
       if (error.code === 'stopped') return false
-      // These are refusals of a leader.
+      // Only a leader refuses with these codes, so the group is online.
       if (isQuorateError(error, 'format-unsupported', 'overloaded')) return true
     }
     await sleep(time, retryMs)

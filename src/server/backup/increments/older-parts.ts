@@ -12,19 +12,19 @@ export interface OlderPart extends Partial<OfflineGroup> {
   readonly savedMs?: number | undefined
   /** The first slot of a shard, and the one after its last. */
   readonly redisSlots?: readonly [first: number, end: number]
-  /** The shards that have split from it since then. The backup has their keys in this one. */
+  /** The shards that have split from this shard since `savedMs`. The backup has their keys in this shard. */
   readonly children?: readonly number[]
   readonly hasDatabases?: true
 }
 
-/** Of a cursor. */
+/** The fields of a `Cursor` that this file needs. */
 interface Places {
   readonly partitions: Readonly<Record<string, unknown>>
   readonly redis: Readonly<Record<number, unknown>>
   readonly older?: readonly OlderPart[]
 }
 
-/** It exists only while a group is offline. */
+/** The row that lists the offline parts as JSON. It exists only while a group is offline. */
 export const olderRow: RowKind<string> = { prefix: 'older', nameOf: () => '', encode: utf8Encode }
 
 /** The groups that are not read for these parts. */
@@ -38,23 +38,26 @@ export function partitionGroupsIn(parts: readonly OlderPart[]): OfflineGroup[] {
   )
 }
 
-/** A partition group can be empty. */
+/** False for a partition group that has neither partitions nor coordinator slots. */
 export function hasData({ partitions, coordinatorSlots = [] }: OlderPart): boolean {
   return partitions === undefined || partitions.length + coordinatorSlots.length > 0
 }
 
-/** Whether `parts` has this one, as of the same time. */
+/** Whether `parts` has the group of `part` with the same `savedMs`. */
 export function isAmong(part: OlderPart, parts: readonly Pick<OlderPart, 'group' | 'savedMs'>[]): boolean {
   return parts.some(({ group, savedMs }) => group === part.group && savedMs === part.savedMs)
 }
 
-/** The earliest time of them. Undefined if one has no copy. */
+/** Returns the earliest `savedMs` of the parts, or undefined if one of them has no copy. */
 export function oldestMsOf(parts: readonly Pick<OlderPart, 'savedMs'>[]): number | undefined {
   const times = parts.flatMap(({ savedMs }) => savedMs ?? [])
   return times.length < parts.length ? undefined : Math.min(...times)
 }
 
-/** Gives a part its time: that of the last increment, unless it was among the older ones `before`, perhaps in another group. */
+/**
+ * Returns `part` with its `savedMs`. That is `lastMs`, the time of the last increment, unless its data was already among the
+ * offline parts `before`, perhaps in another group. Then it is the earliest time of those parts.
+ */
 export function dated(part: OlderPart, before: readonly OlderPart[], lastMs: number | undefined): OlderPart {
   const own = new Set([...(part.partitions ?? []), ...(part.coordinatorSlots ?? [])])
   const related = before.filter(
@@ -64,7 +67,7 @@ export function dated(part: OlderPart, before: readonly OlderPart[], lastMs: num
   return { ...part, savedMs: related.length === 0 ? lastMs : oldestMsOf(related) }
 }
 
-/** Without the places of the parts that have no copy, so that these are read from their start. */
+/** Returns the cursor without the positions of offline parts that have no copy, so that these are read from their start. */
 export function withoutUnsaved<Cursor extends Places>(cursor: Cursor): Cursor {
   const unsaved = (cursor.older ?? []).filter(({ savedMs }) => savedMs === undefined)
   const names = new Set(unsaved.flatMap(({ group, partitions }) => partitions ?? String(group)))
@@ -74,8 +77,8 @@ export function withoutUnsaved<Cursor extends Places>(cursor: Cursor): Cursor {
 }
 
 /**
- * The shards that stay as they were saved. A shard that is not `known` has split from the one before it since the last increment,
- * so the backup has its keys there. If one of these is offline, none of them may replace that copy.
+ * Returns the offline parts among the shards. A shard that is not `known` has split from the one before it since the last
+ * increment, so the backup has its keys in that parent. If the parent or a child is offline, none of them may replace that copy.
  */
 export function olderShards(
   shards: readonly ShardStart[],

@@ -9,11 +9,11 @@ import { encodeJson, type Frames, frameOf } from './frames.ts'
 import { groupsOf, type OlderPart, olderShards } from './older-parts.ts'
 import type { RowKind, RowSet } from './row-set.ts'
 
-/** By the number of the group. */
+/** Log positions by the number of the Redis group. */
 export type RedisPositions = Readonly<Record<number, LogPosition>>
 
 export interface RedisLayout {
-  /** Database 0 is, so no updates count. */
+  /** Whether database 0 is consistent. Then the updates of the always-writable database are ignored. */
   readonly isConsistent: boolean
   readonly hasDatabases: boolean
   readonly shards: readonly ShardStart[]
@@ -21,7 +21,7 @@ export interface RedisLayout {
 }
 
 export interface RedisCounts {
-  /** For each group, by database. */
+  /** The number of keys by group, and within it by database. */
   readonly keyCounts: Readonly<Record<number, readonly number[]>>
   readonly absentMembers: readonly string[]
 }
@@ -39,7 +39,7 @@ export interface SavedGroups {
 }
 
 interface RedisRequest {
-  /** `now` asks only for the present positions. */
+  /** What the backup has so far. With `now`, no data is read, and only the present positions are returned. */
   readonly saved: SavedGroups | 'now'
   readonly offline: readonly number[]
   /** The groups of the last increment. */
@@ -101,7 +101,7 @@ export async function* redisChanges(
   }
   if (shards.length > 0 && (await sharded.settled(isOffline)).length !== shards.length)
     throw new QuorateError('cluster-unhealthy', 'a shard of the Redis data has split while it was read')
-  // These come last, because they cannot be read again after a failure.
+  // The always-writable updates come last, because they cannot be read again after a failure.
   const absentMembers = yield* updatesOf(follower, mode, saved === 'now')
   yield* rows.update(layoutRow, [JSON.stringify(layout)])
   yield frameOf('note', countsRow, encodeJson({ keyCounts, absentMembers } satisfies RedisCounts))
@@ -127,7 +127,7 @@ async function* updatesOf(
   }
 }
 
-/** An empty chunk restarts the series. */
+/** Turns chunks into frames of the series `name`. An empty chunk restarts the series. */
 async function* seriesOf<Result>(
   name: string,
   chunks: AsyncIterator<Uint8Array, Result, void>,

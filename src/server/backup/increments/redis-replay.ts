@@ -29,7 +29,7 @@ interface RedisBase {
 
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
-/** Call it before the first increment. */
+/** Puts the Redis data of the base into the replay. Call it before the first increment. */
 export function addRedisBase(replay: Replay, { updates, images }: RedisBase): void {
   for (const piece of updates) replay.addBase(updateSeries, piece)
   for (const { group, image } of images ? imagesIn(images.summary, images.chunks) : [])

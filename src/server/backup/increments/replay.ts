@@ -11,7 +11,7 @@ export interface Spool {
   read(name: string): Iterable<Uint8Array>
 }
 
-/** The frames of an increment wait there for its commit. */
+/** The series in which the frames of an increment wait for its commit. */
 export const pendingSeries = 'pending'
 
 /** Collects increments: their series in a spool, and their rows in memory. */
@@ -36,7 +36,7 @@ export class Replay {
     for (const frame of framesIn(bytes)) this.#apply(frame)
   }
 
-  /** Call it before the first increment. */
+  /** Appends a chunk of the base to a series. Call it before the first increment. */
   addBase(series: string, chunk: Uint8Array): void {
     this.spool.append(series, chunk)
     this.#baseCounts.set(series, this.baseCountOf(series) + 1)
@@ -56,14 +56,14 @@ export class Replay {
     return this.#rows.get(name)
   }
 
-  /** Error: `data-damaged`. */
+  /** Returns a row that must exist. Error: `data-damaged`. */
   row(name: string): Uint8Array {
     const bytes = this.#rows.get(name)
     if (bytes !== undefined) return bytes
     throw new QuorateError('data-damaged', `the increments lack the row ${name}`)
   }
 
-  /** With their names after the prefix. */
+  /** Returns the rows under a prefix, with the prefix cut from their names. */
   rows(prefix: string): (readonly [name: string, bytes: Uint8Array])[] {
     return [...this.#rows]
       .filter(([name]) => name.startsWith(prefix))
@@ -76,7 +76,7 @@ export class Replay {
     return [...decodeJson<BackupRow[]>(this.row(momentRow)), ...lines]
   }
 
-  /** Before an increment deletes the rows of groups that have gone offline. */
+  /** Remembers the rows of the topics before an increment deletes those of groups that have gone offline. */
   #keepRows(offline: readonly number[]): void {
     const before = olderParts(this)
     const known = groupsOf(before)
@@ -111,7 +111,7 @@ export class Replay {
   }
 }
 
-/** As far as the replay has come. */
+/** Returns the offline parts of the last increment that was replayed. */
 export function olderParts(replay: Replay): readonly OlderPart[] {
   const row = replay.find(olderRow.prefix)
   return row === undefined ? [] : decodeJson(row)

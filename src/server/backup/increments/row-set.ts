@@ -1,7 +1,7 @@
 import type { CatalogEntry } from '../../../cluster/catalog/index.ts'
 import { type Frame, frameOf } from './frames.ts'
 
-/** Rows that are equal by `===` have not changed, so only the others are encoded. */
+/** How one kind of row is named and encoded. A row that is `===` to a saved one has not changed, and is not encoded again. */
 export interface RowKind<Row> {
   readonly prefix: string
   nameOf(row: Row): string
@@ -18,7 +18,7 @@ export function catalogRows(prefix: string): RowKind<CatalogEntry> {
 export class RowSet {
   readonly #saved = new Map<string, ReadonlySet<unknown>>();
 
-  /** The frames that turn the saved rows of a kind into `rows`, and pauses. */
+  /** Yields the frames that turn the saved rows of a kind into `rows`, with pauses between them. */
   *update<Row>({ prefix, nameOf, encode }: RowKind<Row>, rows: Iterable<Row>): Iterable<Frame | undefined> {
     const before = (this.#saved.get(prefix) ?? new Set()) as ReadonlySet<Row>
     const now = new Set<Row>()

@@ -17,19 +17,19 @@ import { RowSet } from './row-set.ts'
 import { endsOf, needsCompacted, type PartitionEnds, topicChanges } from './topic-changes.ts'
 
 export interface Cursor {
-  /** Of group 0. */
+  /** The term of group 0. */
   readonly term: number
   readonly revision: number
   readonly partitions: PartitionEnds
   readonly redis: RedisPositions
-  /** For the time when a Redis group is offline. */
+  /** The last key counts, which stand in while a Redis group is offline. */
   readonly keyCounts?: RedisCounts['keyCounts']
-  /** These stay at the places where they were last read. */
+  /** The offline parts. Their positions in this cursor stay where they were last read. */
   readonly older?: readonly OlderPart[]
 }
 
 export interface IncrementRequest {
-  /** Undefined asks only for the present cursor. */
+  /** The cursor to continue from. Undefined asks only for the present cursor. */
   readonly after: Cursor | undefined
   /** When the increment of that cursor began. Undefined if there was none. */
   readonly afterMs?: number | undefined
@@ -38,11 +38,11 @@ export interface IncrementRequest {
 
 export interface IncrementEnd {
   readonly cursor: Cursor
-  /** Otherwise the caller may leave it out. */
+  /** If false, the caller need not store the increment. */
   readonly hasChanges: boolean
 }
 
-/** Whole frames, or the last part. */
+/** Bytes with whole frames, or the `IncrementEnd`, which comes last. */
 export type IncrementPart = Uint8Array | IncrementEnd
 
 interface IncrementSourceOptions {
@@ -65,7 +65,7 @@ interface Beginning {
 
 const partBytes = 512 * 1024
 const openMsMax = 10_000
-/** A cluster has one continuous backup. Its next source takes the hold over, on any voter. */
+/** The id of the hold on topics. It is fixed, so that the next source of the backup takes the hold over, on any voter. */
 const holdId = 'continuous'
 
 /**
@@ -80,7 +80,10 @@ export class IncrementSource {
   readonly #hold: BackupHold
   readonly #jobs: JobChanges
   #rows: RowSet | undefined
-  /** The last increment had records. It may have all markers of a transaction that it takes for undecided. */
+  /**
+   * Whether the last increment had records. If so, it may have all markers of a transaction that it still lists as undecided, so
+   * the next increment counts as a change.
+   */
   #isUnsettled = false
 
   constructor(options: IncrementSourceOptions) {
@@ -91,7 +94,7 @@ export class IncrementSource {
     this.#jobs = new JobChanges(options.core)
   }
 
-  /** It has all writes that were acknowledged before the call. Errors: those of `topicChanges` and `redisChanges`. */
+  /** Yields an increment with all writes acknowledged before the call. Errors: those of `topicChanges` and `redisChanges`. */
   async *read(request: IncrementRequest): AsyncGenerator<IncrementPart, void, void> {
     const frames: AsyncIterator<Frame | undefined, Cursor> = this.#frames(request)
     const writer = new ByteWriter()
@@ -138,7 +141,7 @@ export class IncrementSource {
     const offline = await this.#watch.offline(groupsOf(before))
     if (offline.length > 0) yield frameOf('offline', '', encodeJson(offline))
     if (known === undefined) yield frameOf('reset', '')
-    // This can take long, so it comes before any moment is held.
+    // Catching up on jobs can take long, so it comes before the state of keys and topics is pinned.
     if (after === undefined) this.#jobs.begin()
     else yield* this.#jobs.catchUp(isForked(after, core.appliedTerm))
     const increment = { id: formatId(randomU64(entropy)), hold: this.#hold }
@@ -187,7 +190,10 @@ export class IncrementSource {
     }
   }
 
-  /** Both moments are fixed before anything is sent, because the replicas remember only their last deliveries. */
+  /**
+   * Yields the changes of keys, jobs and topics. The states of both keys and topics are fixed before anything is sent, because
+   * the replicas remember only their last deliveries from the outbox.
+   */
   async *#keysAndTopics(
     { increment, beginning, offline }: Beginning,
     saved: Cursor | undefined,
@@ -221,7 +227,7 @@ export class IncrementSource {
   }
 }
 
-/** A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others. */
+/** Whether a new cluster was forced since `after`. That skips many terms, and may give the positions of lost writes to others. */
 function isForked(after: Cursor, term: number): boolean {
   return term - after.term >= termsAhead / 2
 }

@@ -10,10 +10,10 @@ import type { OpenTopics } from '../../../kafka/broker/index.ts'
 import { encodeJson, type Frames, frameOf } from './frames.ts'
 import { catalogRows, type RowKind, type RowSet } from './row-set.ts'
 
-/** By the name of the partition. */
+/** End offsets by the name of the partition. */
 export type PartitionEnds = Readonly<Record<string, number>>
 
-/** About the records that one increment has saved. */
+/** The aborted transactions and the compacted range among the records that one increment has saved. */
 export type RecordFacts = Pick<PartitionRow, 'aborted' | 'compactedEnd'>
 
 interface TopicReading {
@@ -22,10 +22,10 @@ interface TopicReading {
   readonly topics: OpenTopics
 }
 
-/** The head and the positions of the groups. */
+/** The row with the head of the topic list and the log positions of the partition groups. */
 export const momentRow = 'moment'
 export const registryRows: RowKind<CatalogEntry> = catalogRows('registry/')
-/** The other lines of a list of topics. Those of partitions lack their `RecordFacts`. */
+/** The lines of a topic list that `momentRow` lacks. The lines of partitions come without their `RecordFacts`. */
 export const topicRows: RowKind<string> = {
   prefix: 'topics/',
   nameOf(line) {
@@ -94,15 +94,18 @@ function* linesOf(rows: readonly BackupRow[]): Iterable<string> {
 }
 
 /**
- * Undefined if the partition must be saved anew. Compaction may have removed the tombstone or the marker that a saved record
- * needs.
+ * Returns the offset at which the saved records can be continued, or undefined if the partition must be saved anew: compaction
+ * may have removed the tombstone or the marker that a saved record needs.
  */
 function continuationOf({ name, end, compactedEnd }: PartitionRow, saved: PartitionEnds): number | undefined {
   const offset = saved[name]
   return offset !== undefined && compactedEnd <= offset && offset <= end ? offset : undefined
 }
 
-/** Returns the start of the partition, which retention may have moved meanwhile. Undefined: its topic was deleted. */
+/**
+ * Yields the records after `savedEnd`. Returns the start of the partition, which retention may have moved meanwhile, or undefined
+ * if its topic was deleted.
+ */
 async function* newRecords(
   topics: OpenTopics,
   row: PartitionRow,

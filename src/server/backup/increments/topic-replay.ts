@@ -17,7 +17,7 @@ import { factSeries, type RecordFacts, recordSeries, registryRows } from './topi
 interface Place {
   readonly disk: Disk
   readonly directory: string
-  /** The list lacks the other partitions. Default: all. */
+  /** Selects the partitions to replay and list. Default: all. */
   readonly isWanted?: (partition: string) => boolean
 }
 
@@ -81,7 +81,7 @@ function joinFacts(facts: readonly RecordFacts[], start: number): RecordFacts {
   }
 }
 
-/** A restore would take missing records for compacted ones, so this looks for gaps. */
+/** Yields the batches after `baseEnd`. It throws at a gap, because a restore would take missing records for compacted ones. */
 function* batchesAfter(
   chunks: Iterable<Uint8Array>,
   baseEnd: number,
