@@ -15,7 +15,7 @@ export interface KeyFacts {
   readonly lease: bigint
 }
 
-/** `conflict` stands for a change that needs a flag. */
+/** What a restore does with one key. `conflict`: the key would change, but neither --keep nor --replace was given. */
 export type KeyFate = 'equal' | 'add' | 'overwrite' | 'delete' | 'keep' | 'conflict'
 
 export interface KeySurvey extends PlanOptions, SavedSource {
@@ -23,20 +23,20 @@ export interface KeySurvey extends PlanOptions, SavedSource {
   readonly marker: UnfinishedRestore | undefined
   readonly markerKey: string
   readonly nowMs: number
-  /** The target is no longer known as the first plan has seen it. */
+  /** Whether compaction has removed the revision at which the first run read the target. */
   readonly isCompacted: boolean
-  /** Of the saved keys under the prefix. */
+  /** How many saved keys under the prefix are left out, by reason. */
   readonly leftOut: { readonly leased: number; readonly expired: number }
   readonly counts: Readonly<Record<KeyFate, number>>
   /** The names of some conflicts. */
   readonly conflicts: readonly string[]
-  /** What the puts count for the quota. */
+  /** How much of the store's quota the puts need. */
   readonly bytes: number
 }
 
 /**
- * An ordinary lease says that its owner is alive, and a lock would come back that nobody holds. A lease with a deadline is only a
- * time.
+ * Decides whether a saved key with a lease is restored. An ordinary lease says that its owner is alive, so its keys are left out:
+ * a lock would come back that nobody holds. A lease with a deadline is only a TTL, so its keys are restored until then.
  */
 export function leaseFateOf(
   lease: { readonly deadlineMs?: number } | undefined,
@@ -46,7 +46,10 @@ export function leaseFateOf(
   return lease.deadlineMs > nowMs ? 'restored' : 'expired'
 }
 
-/** `saved` is undefined also if it is left out. Then a key with a lease stays in any case: it may be a lock that is held. */
+/**
+ * Decides what happens to one key. `saved` is undefined if the backup lacks the key or it is left out. Then a `found` key with a
+ * lease always stays, because it may be a lock that is held.
+ */
 export function keyFateOf(
   saved: KeyFacts | undefined,
   found: KeyFacts | undefined,
@@ -98,7 +101,7 @@ export function planKeys(survey: KeySurvey, room: Room): Plan {
   return { lines, warnings, refusal, isDone }
 }
 
-/** `names` are all keys of the backup. `lastSeen` is a value for --at. */
+/** Returns the error text for a prefix without saved keys. `names` are all keys of the backup. `lastSeen` is a value for --at. */
 export function missingKeysText(
   prefix: string,
   { savedAt, names, lastSeen }: { savedAt: string; names: Iterable<string>; lastSeen: string | undefined },

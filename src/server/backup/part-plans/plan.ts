@@ -27,7 +27,7 @@ export function sizeText(bytes: number): string {
   return bytes < 1e3 ? counted(bytes, 'byte') : `${(bytes / unit).toFixed(1)} ${name}`
 }
 
-/** `name` has a character for each byte. */
+/** Returns a name for display, decoded as UTF-8 and shortened. `name` has a character for each byte. */
 export function shownName(name: string): string {
   const text = utf8Decode(bytesFromLatin1(name)) ?? name
   return text.length > nameLengthMax ? `${text.slice(0, nameLengthMax)}...` : text

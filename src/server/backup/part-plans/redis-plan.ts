@@ -12,25 +12,25 @@ import {
 /** A number from 0 to 15, or the sharded database of Redis Cluster. */
 export type RedisDatabase = number | 'cluster'
 
-/** Of the saved keys that have not expired. */
+/** Facts about the saved keys of a database that have not expired. */
 export interface DatabaseSurvey {
   readonly keyCount: number
-  /** An estimate of their memory. */
+  /** An estimate of the memory that the keys need. */
   readonly bytes: number
   readonly longestBytes: number
   readonly hasListsOrStreams: boolean
   readonly hasFieldTtls: boolean
-  /** It was saved while a restore into it was incomplete. */
+  /** Whether the database was saved while a restore into it was incomplete. */
   readonly isHalfRestored: boolean
 }
 
 export interface FoundDatabase {
-  /** Without the marker. */
+  /** The number of keys in the target, not counting the progress marker. */
   readonly keyCount: number
   readonly marker: UnfinishedRestore | undefined
   readonly isAlwaysWritable: boolean
   readonly takesLists: boolean
-  /** A script can write keys and the progress at once. */
+  /** Whether a script can write keys and the progress in one atomic step. */
   readonly isAtomic: boolean
   /** The memory that Redis data may still use. */
   readonly freeBytes: number
@@ -90,7 +90,7 @@ function refusalOf(facts: DatabaseFacts): string | undefined {
   const unfit = unfitPart(saved, found)
   if (unfit !== undefined)
     return `the always-writable database 0 takes no ${unfit}. Give --as with a database from 1 to 15`
-  // The keys that it has may all be saved ones.
+  // The keys in the target may all be saved ones, which need no more memory.
   const presentCount = isContinued || onConflict === 'keep' ? Math.min(found.keyCount, saved.keyCount) : 0
   const bytes = Math.ceil(saved.bytes * (1 - presentCount / Math.max(saved.keyCount, 1)))
   if (bytes <= found.freeBytes) return undefined
@@ -113,7 +113,7 @@ function unfitPart(
     : undefined
 }
 
-/** `others` are the databases that may have keys. */
+/** Returns the error text for a database without saved keys. `others` are the databases that may have keys. */
 export function missingDatabaseText(
   database: RedisDatabase,
   { savedAt, others }: { readonly savedAt: string; readonly others: readonly RedisDatabase[] },

@@ -1,4 +1,4 @@
-// What a run makes of the marker that an earlier one has left in its target.
+// Decides whether a run begins, continues or is refused, from the progress marker that an earlier run left in the target.
 import { counted, type PlanOptions } from './plan.ts'
 
 export interface SavedSource {
@@ -8,7 +8,7 @@ export interface SavedSource {
 }
 
 export interface UnfinishedRestore extends SavedSource {
-  /** It also tells two restores of one source apart. */
+  /** When the restore began. It also tells two restores of one source apart. */
   readonly begunMs: number
   /** It was begun with --replace. */
   readonly replaces: boolean
@@ -17,8 +17,8 @@ export interface UnfinishedRestore extends SavedSource {
 type Resumption = 'begin' | 'continue' | 'refuse'
 
 /**
- * The progress of another source does not tell which of these keys were delivered. Only --replace may ignore that, because it
- * asks for exactly the saved keys.
+ * A marker of another source leads to `refuse`, because its position does not tell which keys of this source were delivered. Only
+ * --replace may ignore that, because it asks for exactly the saved keys.
  */
 export function resumptionOf(
   marker: UnfinishedRestore | undefined,
@@ -54,7 +54,7 @@ export function restartWarnings(
     : []
 }
 
-/** For a run whose marker is gone. */
+/** Returns the error text for a run whose marker is gone. */
 export function lostProgressText(markers: string): string {
   return (
     `the progress of the restore is lost: ${markers} was deleted, or another restore has taken it over. ` +

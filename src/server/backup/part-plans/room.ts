@@ -5,14 +5,14 @@ import { sizeText } from './plan.ts'
 /** The nodes that would store a part, and how many of them store each byte. */
 export interface Room {
   readonly copies: number
-  /** A node that does not tell its room has infinite. */
+  /** `freeBytes` is infinite for a node that does not report it. */
   readonly nodes: readonly { readonly name: string; readonly freeBytes: number }[]
 }
 
 export interface Rooms {
-  /** On the disks, above the reserve. */
+  /** The free space on the disks, above their reserve. */
   readonly topics: Room
-  /** Within the quota and the file system of each voter. */
+  /** The free space within both the quota and the file system of each voter. */
   readonly keys: Room
 }
 
@@ -49,7 +49,7 @@ function roomOf(nodes: readonly CheckedNode[], copies: number, freeOf: (facts: N
   return { copies, nodes: rooms }
 }
 
-/** Undefined if the copies fit. No node holds two copies of a byte. */
+/** Returns a text about the missing space, or undefined if all copies fit. No node holds two copies of a byte. */
 export function shortageOf({ copies, nodes }: Room, bytes: number): string | undefined {
   const usable = nodes.reduce((sum, { freeBytes }) => sum + Math.min(Math.max(freeBytes, 0), bytes), 0)
   if (usable >= copies * bytes) return undefined

@@ -61,7 +61,7 @@ function targetText({ saved, target, found, action }: TopicFacts): string {
 }
 
 function refusalOf({ saved, target, found, action, room }: TopicFacts): string | undefined {
-  // This run may only repeat one whose end was not seen.
+  // The topic is restored already, so this run may only be the repetition of a finished one, and must delete nothing.
   if (action === 'nothing')
     return `clients have written to ${target} since that restore. To give up their records too, delete the topic first`
   if (action === 'refuse')
@@ -83,7 +83,7 @@ function refusalOf({ saved, target, found, action, room }: TopicFacts): string |
   )
 }
 
-/** It takes the records of a partition to be of one size. */
+/** Estimates the saved bytes after the offsets `ends`, assuming that the records of a partition have one size. */
 function bytesAfter({ partitions }: SavedTopic, ends: readonly number[]): number {
   const left = partitions.map(({ start, end, files = [] }, number) => {
     const share = Math.min(Math.max(end - (ends[number] ?? 0), 0) / Math.max(end - start, 1), 1)
@@ -92,7 +92,7 @@ function bytesAfter({ partitions }: SavedTopic, ends: readonly number[]): number
   return Math.ceil(left.reduce((sum, bytes) => sum + bytes, 0))
 }
 
-/** `lastSeen`: the value for --at of the newest state that is known to have it. */
+/** Returns the error text for a missing topic. `lastSeen` is the value for --at of the newest state known to have it. */
 export function missingTopicText(
   name: string,
   { savedAt, names, lastSeen }: { savedAt: string; names: readonly string[]; lastSeen: string | undefined },
