@@ -4,7 +4,7 @@
  * Invariants
  * 1. Nothing changes before `run`.
  * 2. All progress is in the cluster. After an interruption at any point, a new run gives the result of an uninterrupted one.
- * 3. No attempt writes a key that an earlier one has delivered. Where it cannot know, it names the key first.
+ * 3. No attempt writes a key that an earlier one has delivered. If it cannot know, it first warns with the key's name.
  *
  * Files in reading order: `part-restore`; `topic-restore`; `saved-queue` and `queue-restore`; `saved-keys`, `key-progress` and
  * `key-restore`; `old-queue-restore`; `last-names`, `saved-database`, `redis-values`, `redis-calls`, `majority-calls`,

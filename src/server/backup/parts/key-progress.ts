@@ -1,4 +1,4 @@
-// What a restore has delivered under a prefix. A marker key has it, and changes in the same transaction as the keys.
+// Tracks what a restore has delivered under a prefix, in a marker key that changes in the same transaction as the keys.
 import { bytesFromLatin1, emptyBytes, latin1FromBytes, QuorateError } from '../../../base/util/index.ts'
 import {
   decodeRangeResponse,
@@ -15,7 +15,7 @@ import { lostProgressText, shownName, type UnfinishedRestore } from '../part-pla
 import { type PartCluster, persistently } from './part-restore.ts'
 
 export interface KeyMarker extends UnfinishedRestore {
-  /** Of the target that the first plan has seen. */
+  /** The revision at which the first run read the target. */
   readonly revision: number
   /** The last saved key that is delivered, or needs no write. A position counts the saved keys from 1. */
   readonly position: number
@@ -25,22 +25,25 @@ const markerName = 'quorate-restore:unfinished'
 
 /** Errors of all methods: those of the cluster, and `conflict` if the progress is lost. */
 export class KeyProgress {
-  /** It has a character for each byte. */
+  /** The name of the marker key, with a character for each byte. */
   readonly key: string
-  /** As last seen. */
+  /** The marker as it was last read. */
   marker: KeyMarker | undefined
-  /** Of the cluster, when the marker was first read. */
+  /** The revision of the cluster when the marker was first read. */
   revision = 0
   readonly #cluster: PartCluster
   #modRevision = 0
 
-  /** Readers of the target would take the marker for their key. So it is outside, if the user may write there. */
+  /**
+   * Finds the marker. Readers of the target would take it for one of their keys, so it is outside the prefix if the user may
+   * write there.
+   */
   static async read(cluster: PartCluster, target: string): Promise<KeyProgress> {
     const inside = await new KeyProgress(cluster, target + markerName).#load()
     if (inside.marker !== undefined) return inside
     try {
       const outside = await new KeyProgress(cluster, `${markerName}:${target}`).#load()
-      // Without a condition, the second branch never runs, but it needs the permission.
+      // Tests the write permission: without a condition the failure branch never runs, but it is checked.
       if (outside.marker === undefined)
         await outside.#transact({
           compare: [],
@@ -59,7 +62,7 @@ export class KeyProgress {
     this.key = key
   }
 
-  /** It takes the place of the marker that the plan has seen, and of one that has no progress yet. */
+  /** Stores a new marker. It replaces the marker that the plan has seen, or one that has no progress yet. */
   async begin(marker: KeyMarker): Promise<void> {
     while (!(await this.#replace(marker, [], [])).succeeded)
       if ((this.marker?.position ?? 0) > 0)
@@ -130,7 +133,7 @@ export class KeyProgress {
   }
 }
 
-/** Also that of another prefix, which may lie within this one. */
+/** Whether the key is the marker of any restore, also of one whose prefix lies within this one. */
 export function isMarkerKey(key: string): boolean {
   return key.endsWith(markerName) || key.startsWith(`${markerName}:`)
 }
@@ -143,7 +146,7 @@ export function callKeys(
   return persistently(cluster.time, () => cluster.call(`/etcdserverpb.KV/${method}`, request))
 }
 
-/** A mod revision of 0: the key does not exist. */
+/** Returns a transaction that runs `success` if the key has this mod revision. 0 means that the key does not exist. */
 export function ifUnchanged(
   key: Uint8Array,
   modRevision: number,

@@ -56,9 +56,9 @@ export interface KeyOptions extends PlanOptions {
 
 interface Change {
   readonly key: Uint8Array
-  /** That which the plan has seen. 0: the key did not exist. */
+  /** The mod revision that the plan has seen. 0: the key did not exist. */
   readonly modRevision: number
-  /** Among the saved keys. Deletions come after them, and have none: their condition makes them safe to repeat. */
+  /** The position among the saved keys. Deletions come last and have none: their condition makes them safe to repeat. */
   readonly position: number | undefined
   /** Undefined deletes the key. */
   readonly put: { readonly value: Uint8Array; readonly lease: LeaseId } | undefined
@@ -86,14 +86,14 @@ export async function prepareKeys(cluster: PartCluster, options: KeyOptions): Pr
 
 /**
  * Each change is a transaction of its own within a larger one, and happens only if its key is as the plan has seen it. So a write
- * of a client in between stays. A later run plans with the target as the first one saw it, and leaves out what is delivered.
+ * of a client in between stays. A later run reads the target at the revision of the first run, and leaves out what is delivered.
  */
 class KeyRestore {
   doneCount = 0
   readonly #cluster: PartCluster
   readonly #options: KeyOptions
   readonly #progress: KeyProgress
-  /** As this run finds or begins it. */
+  /** The marker that this run continues or will create. */
   readonly #marker: KeyMarker
   readonly #isContinued: boolean
   /** The keys that change, by their names after the prefix. A deletion has only its mod revision. */
@@ -211,7 +211,7 @@ class KeyRestore {
     }
   }
 
-  /** At the revision of the first plan, while the history has it. */
+  /** Reads at the revision of the first plan, or at the newest one if that is compacted. */
   async #readPage(range: RangeRequest): Promise<RangeResponse> {
     const request = encodeRangeRequest({ ...range, revision: this.#isCompacted ? 0 : this.#marker.revision })
     try {
@@ -230,7 +230,7 @@ class KeyRestore {
       if (item.kind !== 'change' || name === undefined) continue
       const [key, planned] = [saved.keys.get(name), this.#puts.get(name)]
       if (planned === undefined || key?.revision !== item.revision) continue
-      // The reader may use the memory of the value again.
+      // The value is copied, because the reader may reuse its memory.
       yield {
         key: bytesFromLatin1(target + name),
         ...planned,
@@ -250,7 +250,7 @@ class KeyRestore {
     try {
       rest = await this.#commit(live)
     } catch (error) {
-      // A lease has ended on the way.
+      // If a lease has expired during the request, the changes are tried again without its keys.
       if (live.every(isLive)) throw error
       rest = live
     }
@@ -282,7 +282,7 @@ class KeyRestore {
     return present(this.#options.saved.leases.get(lease)?.deadlineMs, 'a restored lease has a deadline')
   }
 
-  /** The lease keeps its id, so an earlier run has granted the same one. In the saved cluster it usually still exists. */
+  /** Grants a lease under its saved id. It may exist already: from an earlier run, or because this is the saved cluster. */
   #grant(id: LeaseId): Promise<unknown> {
     const { time } = this.#cluster
     const attempt = (): Promise<unknown> => {
@@ -300,7 +300,7 @@ class KeyRestore {
   }
 }
 
-/** No change counts for less than its share of a full transaction. */
+/** Returns the size for packing. Its lower bound keeps a transaction within `changesMax` changes. */
 function sizeOfChange({ key, put }: Change): number {
   return Math.max(4 * key.length + (put?.value.length ?? 0), transaction.bytesMax / transaction.changesMax)
 }
@@ -310,7 +310,10 @@ function guarded({ key, modRevision, put }: Change): RequestOp {
   return { kind: 'requestTxn', requestTxn: ifUnchanged(key, modRevision, [write], [readOf(key)]) }
 }
 
-/** `response` is that of `guarded`, or of a read. False also if an earlier attempt has made the change. */
+/**
+ * Whether a client's write has prevented the change. `response` is that of `guarded`, or of a read. False if an earlier attempt
+ * has made the change.
+ */
 function isOvertaken({ put }: Change, response: ResponseOp | undefined): boolean {
   if (response?.kind === 'responseTxn' && response.responseTxn.succeeded) return false
   const found = foundIn(response?.kind === 'responseTxn' ? response.responseTxn.responses[0] : response)

@@ -1,7 +1,7 @@
 import { StringMap } from '../../../base/util/index.ts'
 import { type Effect, idOf, type Name, targetOf } from '../../../redis/dataset/index.ts'
 
-/** A value that has been renamed. It has no name once it is replaced or flushed. */
+/** A value that has been renamed, with its present name. That is undefined once the value is replaced or flushed. */
 interface Moved {
   name: Name | undefined
 }
@@ -20,9 +20,9 @@ const gone: Moved = { name: undefined }
  * blind writes, and can be sorted. Call `note` for each effect, and then `of`, both in their order.
  */
 export class LastNames {
-  /** Those of each name, and how many of them `of` has passed. */
+  /** The periods of each name, and how many of them `of` has passed. */
   readonly #periods = new StringMap<{ readonly list: Period[]; passedCount: number }>()
-  /** By database and present key. */
+  /** The renamed values, by database and present key. */
   readonly #moved = new Map<number, StringMap<Moved>>()
   /** The number of the last flush of each database, and of the last reset. */
   readonly #flushes = new Map<number, number>()
@@ -39,7 +39,7 @@ export class LastNames {
     }
   }
 
-  /** Undefined if nothing remains of the effect, or if it writes no value. */
+  /** Returns the final name of the effect's value. Undefined if nothing remains of the effect, or if it writes no value. */
   of(effect: Effect, at: number): Name | undefined {
     const { kind, database } = effect
     if (at <= this.#resetAt || kind === 'mapping' || kind === 'flush' || kind === 'rename') return undefined

@@ -5,12 +5,12 @@ import { type Command, type RedisCalls, required } from './redis-calls.ts'
 const attemptCountMax = 3
 
 /**
- * Commands on one key of the always-writable database, which a majority of its replicas decides. So a node that has just come
- * back sees what was written without it. If no majority can decide, they run at one node from then on.
+ * Runs commands on one key of the always-writable database so that a majority of its replicas decides them. A node that has just
+ * come back thus sees what was written without it. If no majority can decide, the commands run at one node from then on.
  */
 export class MajorityCalls {
   readonly #calls: RedisCalls
-  /** It changes nothing, but a transaction with a conditional write goes through Paxos. */
+  /** A conditional write that changes nothing. It makes the transaction go through Paxos. */
   readonly #condition: Command
   readonly #onFallback: (reason: string) => void
   #failureCount = 0

@@ -12,7 +12,7 @@ export interface PartCluster {
 
 export interface PartRestore {
   readonly plan: Plan
-  /** Only if the plan has no refusal, and is not done. Resolves with a line about the result. */
+  /** Restores the part, and resolves with a line about the result. Call it only if the plan has no refusal and is not done. */
   run(): Promise<string>
   /** Removes the marker of the progress. Call it when the result of `run` is shown: after it, the same command begins anew. */
   removeMarker?(): Promise<void>
@@ -24,7 +24,7 @@ const retryPolicy = { firstMs: 100, maxMs: 2_000 }
 /** Enough for elections, and for the restart of a node. */
 const patienceMs = 60_000
 
-/** Repeats `attempt` after `connection-lost`, until it has failed for a minute in which `advance` has not changed. */
+/** Repeats `attempt` after `connection-lost`, and gives up after a minute without a change of the counter `advance()`. */
 export async function persistently<Result>(
   time: Time,
   attempt: () => Promise<Result>,

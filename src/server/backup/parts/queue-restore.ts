@@ -19,7 +19,7 @@ interface QueueOptions extends PlanOptions {
   digest(pieces: Iterable<Uint8Array>): string
 }
 
-/** A node takes 512 KiB more than `--max-request-bytes`. A larger job has a request of its own. */
+/** Fits any node, which accepts 512 KiB beyond its `--max-request-bytes`. A larger job has a request of its own. */
 const requestBytesMax = 480 * 1024
 const entryBytesMin = Math.ceil(requestBytesMax / jobLimits.operations)
 
@@ -34,7 +34,7 @@ export async function prepareQueue(cluster: PartCluster, options: QueueOptions):
     replacedNumber: 0,
     isMigrated: name === target && saved.row.isMigrated,
   }
-  // The topic has the name of the saved queue.
+  // The queue's topic has the saved name, so a queue under another name is not linked to it.
   const end = name === target ? { topicId, positions: saved.positions } : { topicId: '', positions: [] }
   const noStep = noStepOf(target)
   const ask = (step: Partial<RestoreCommand>): Promise<RestoreQueueResponse> =>
@@ -55,7 +55,7 @@ export async function prepareQueue(cluster: PartCluster, options: QueueOptions):
   const source = digest(content())
   let restoredCount = 0
 
-  /** Returns the position of the queue. */
+  /** Sends a step, and returns the position up to which the queue is restored. */
   async function advance(step: Partial<RestoreCommand>): Promise<number> {
     const reached = await ask({ ...step, source })
     if (reached.source === source) return reached.position

@@ -2,11 +2,11 @@ import { QuorateError } from '../../../base/util/index.ts'
 import { slotCount, slotOf } from '../../../redis/structures/index.ts'
 import type { RedisDatabase } from '../part-plans/index.ts'
 
-/** Its strings have a character for each byte. */
+/** A Redis command with its arguments. The strings have a character for each byte. */
 export type Command = readonly string[]
 
 interface RedisLink {
-  /** A status is a string, and an error an `Error`. Error: `connection-lost`. */
+  /** Returns the replies: a status as a string, an error reply as an `Error`. Error: `connection-lost`. */
   send(commands: readonly Command[]): Promise<readonly unknown[]>
   close(): void
 }
@@ -24,7 +24,7 @@ interface Primary extends RedisNode {
   readonly last: number
 }
 
-/** After these, a later attempt or another node may succeed. */
+/** The Redis error codes after which a later attempt or another node may succeed. */
 const passingCodes =
   'MOVED ASK TRYAGAIN CLUSTERDOWN OUTCOMEUNKNOWN LOADING NOREPLICAS NOQUORUM CONTENTION OVERLOADED BUSY'
 const passingError = new RegExp(
@@ -32,7 +32,7 @@ const passingError = new RegExp(
 )
 const slotsCommand: Command = ['CLUSTER', 'SLOTS']
 
-/** One attempt at commands in one database. After an error it connects anew. Error of all methods: `connection-lost`. */
+/** Sends commands to one database, without retries. After an error it connects anew. Error of all methods: `connection-lost`. */
 export class RedisCalls {
   readonly #connect: ConnectRedis
   readonly #database: RedisDatabase
@@ -44,7 +44,10 @@ export class RedisCalls {
     this.#database = database
   }
 
-  /** The first key of each chooses its node. Those of one key keep their order. Other errors are among the replies. */
+  /**
+   * Returns the replies. Each command goes to the node of its first key, and commands on one key keep their order. Transient
+   * errors are thrown, and other errors are among the replies.
+   */
   send(commands: readonly Command[]): Promise<readonly unknown[]> {
     return this.#closingOnError(async () => {
       if (this.#database !== 'cluster') return await this.#sendTo(undefined, commands)
@@ -74,14 +77,14 @@ export class RedisCalls {
     return replies.map((reply, at) => (isBusyKey(reply) ? reply : required(reply, commands[at]?.[0] ?? '')))
   }
 
-  /** For commands without a key. Returns the replies of each node that has a share of the database. */
+  /** Sends commands without a key to each node that has a share of the database, and returns the replies of each. */
   sendToEach(commands: readonly Command[]): Promise<readonly (readonly unknown[])[]> {
     return this.#closingOnError(async () => {
       if (this.#database !== 'cluster') return [await this.#sendTo(undefined, commands)]
       const primaries = await this.#readPrimaries()
       const nodes = new Map(primaries.map((node) => [nameOf(node), node]))
       const sending = Array.from(nodes.values(), async (node) => {
-        // A node covers the shards that it takes for its own. Unless all agree, one may be missed.
+        // A node runs the commands on the shards that it believes it leads. Unless all nodes agree, a shard may be missed.
         const [before, ...replies] = await this.#sendTo(node, [slotsCommand, ...commands, slotsCommand])
         const views = [before, replies.pop()].map((view) => JSON.stringify(primariesIn(view)))
         if (views.every((view) => view === JSON.stringify(primaries))) return replies
@@ -121,7 +124,7 @@ export class RedisCalls {
     return replies
   }
 
-  /** No command follows SELECT before its reply, because it would run in database 0 after a refusal. */
+  /** Connects, and awaits the reply to SELECT: if that were refused, a pipelined command would run in database 0. */
   async #open(node: RedisNode | undefined): Promise<RedisLink> {
     const link = await this.#connect(node)
     if (this.#database === 'cluster' || this.#database === 0) return link
@@ -135,7 +138,7 @@ export class RedisCalls {
   }
 }
 
-/** Throws a reply that is an error: `connection-lost`, `permission-denied`, `invalid-argument`. */
+/** Returns the reply, or throws it if it is an error: `connection-lost`, `permission-denied`, `invalid-argument`. */
 export function required(reply: unknown, command: string): unknown {
   if (!(reply instanceof Error)) return reply
   const { message } = reply

@@ -43,9 +43,9 @@ interface ProgressOptions {
   readonly calls: RedisCalls
   readonly markerCalls: MarkerCalls
   readonly begunMs: number
-  /** In Redis Cluster, those with saved keys. */
+  /** The slots with saved keys. Undefined outside Redis Cluster. */
   readonly slots: readonly number[] | undefined
-  /** Other nodes get a write only after its reply. */
+  /** Whether replication is asynchronous: other nodes get a write only after its reply. */
   readonly isReplicatedLater: boolean
   warn(text: string): void
 }
@@ -54,14 +54,17 @@ export const markerKey = 'quorate-restore:unfinished'
 const slotPrefix = 'quorate-restore:slot:'
 const temporaryPrefix = 'quorate-restore:large:'
 const noSpan: Span = { done: 0, sent: 0 }
-/** Nobody tells how many replicas run. So a wait for too many counts them, from time to time. */
+/** No command tells how many replicas run. So every `recountMs`, a WAIT for `tooMany` replicas counts them. */
 const replicas = { tooMany: 1_000, waitMs: 2_000, recountMs: 30_000 }
 const singleCopyWarning =
   'no second node has confirmed some of the restored keys. If their node is lost before it has replicated them, ' +
   'restore again with --keep'
 const tags: number[] = []
 
-/** KEYS[1] has the field ARGV[1]. Each step follows as its position, the length of its command, and that command. */
+/**
+ * Runs the steps beyond the position in the field ARGV[1] of the hash KEYS[1], and advances it. The other arguments are, for each
+ * step: its position, the length of its command, and that command. Returns 1, an error, or 0 if the field is missing.
+ */
 const deliveryScript = `
 local before = tonumber(redis.call('HGET', KEYS[1], ARGV[1]))
 if not before then return 0 end
@@ -92,7 +95,7 @@ export async function readMarker(calls: MarkerCalls): Promise<Marker | undefined
   }
 }
 
-/** The first restore keeps the marker. */
+/** Creates the marker, unless one exists: of concurrent restores, the first wins. */
 export async function createMarker(calls: MarkerCalls, restore: UnfinishedRestore): Promise<void> {
   await calls.run([['HSETNX', markerKey, 'restore', JSON.stringify(restore)]])
 }
@@ -110,11 +113,11 @@ export class RedisProgress {
     this.#options = options
   }
 
-  /** Each attempt begins with it. */
+  /** Reads the progress from the database, and creates missing position fields. Each attempt begins with this. */
   async load(): Promise<void> {
     const { markerCalls: calls, begunMs, isReplicatedLater } = this.#options
     const marker = await readMarker(calls)
-    // This node may not have it yet.
+    // With asynchronous replication, this node may not have the marker yet, so the error allows a retry.
     if (marker?.begunMs !== begunMs) throw lostError(isReplicatedLater ? 'connection-lost' : 'conflict')
     const [holders, field] = [this.#holders(), this.#field('position')]
     if (!marker.isOpened) {
@@ -128,7 +131,7 @@ export class RedisProgress {
     this.#recountAtMs = Number.NEGATIVE_INFINITY
   }
 
-  /** `perhaps`: an interrupted write without a script had it. `partly`: that write was in pieces. */
+  /** Whether a key was delivered. `perhaps`: it was in an interrupted write without a script. `partly`: in one in pieces. */
   deliveryOf(key: string, position: number): 'done' | 'perhaps' | 'partly' | 'none' {
     const { done, sent, incomplete } = this.#span
     if (position <= Math.max(done, this.#positions.get(this.#holderOf(key)) ?? 0)) return 'done'
@@ -174,7 +177,10 @@ export class RedisProgress {
     await this.#replicate()
   }
 
-  /** A node can be lost with keys that it has acknowledged, so it waits for the others, and warns if none has them. */
+  /**
+   * Records that the keys up to `done` are delivered. A node can be lost with keys that it has acknowledged, so this first waits
+   * for the replicas, and warns if there is none.
+   */
   async confirm(done: number): Promise<void> {
     await this.#replicate()
     if (this.#options.isReplicatedLater && this.#replicaCount === 0 && !this.#hasSingleCopies) {
@@ -184,7 +190,7 @@ export class RedisProgress {
     await this.#store({ done, sent: done })
   }
 
-  /** It fails if the database was flushed meanwhile. */
+  /** Marks the restore as complete. Fails if the database was flushed meanwhile. */
   async close(): Promise<void> {
     await this.load()
     await this.#options.markerCalls.run([['HSET', markerKey, this.#field('closed'), '']])
@@ -198,7 +204,7 @@ export class RedisProgress {
     await this.#replicate()
   }
 
-  /** It has the key's slot, because Redis Cluster renames only within one. */
+  /** Returns the name under which a large value is built. It has the key's slot: Redis Cluster renames only within one. */
   temporaryNameOf(key: string, position: number): string {
     return `${temporaryPrefix}{${tagOf(slotOf(key))}}${this.#options.begunMs}-${position}`
   }
@@ -240,7 +246,7 @@ function holderOfSlot(slot: number): string {
   return `${slotPrefix}{${tagOf(slot)}}`
 }
 
-/** The lowest number that has this slot. */
+/** Returns the lowest number that hashes to this slot. */
 function tagOf(slot: number): number {
   if (tags.length === 0)
     for (let [tag, count] = [0, 0]; count < slotCount; tag++) {

@@ -36,7 +36,7 @@ interface DatabaseOptions extends PlanOptions, SavedSource {
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
   readonly target: RedisDatabase
-  /** Hears of keys that may come back after a deletion, or be lost with their node. */
+  /** Gets warnings about keys that may come back after a deletion, or be lost with their node. */
   warn(text: string): void
   /** A larger collection is written in pieces. Default: what every node lets one command write. */
   readonly wholeBytesMax?: number
@@ -122,7 +122,7 @@ function isReplicatedLater(found: Pick<FoundDatabase, 'isAlwaysWritable' | 'take
   return found.isAlwaysWritable && !found.takesLists
 }
 
-/** It asks by commands that change nothing. */
+/** Finds out what database 0 supports, by commands that change nothing. */
 async function abilitiesOf(
   calls: RedisCalls,
 ): Promise<Pick<FoundDatabase, 'isAlwaysWritable' | 'takesLists'>> {
@@ -137,7 +137,10 @@ async function abilitiesOf(
   return { isAlwaysWritable: isRefused(select), takesLists: !isRefused(pop) }
 }
 
-/** Without the setting, INFO has the budget of the node in its place. A user who may read neither has no known limit. */
+/**
+ * Returns the free memory of a node from the replies to INFO and CONFIG GET. If `maxmemory` is not set, INFO reports the memory
+ * budget in its place. The result is infinite for a user who may not run both.
+ */
 function freeBytesIn(information: unknown, setting: unknown): number {
   const field = (name: string): number =>
     Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(String(information))?.[1] ?? 0)
@@ -149,15 +152,15 @@ function freeBytesIn(information: unknown, setting: unknown): number {
 }
 
 /**
- * RESTORE writes a key only if it does not exist, which keeps what a client has written. `RedisProgress` tells which keys are
- * delivered, which keeps what a client has deleted.
+ * Copies the saved keys. RESTORE writes a key only if it does not exist, so what a client has written stays. Keys that
+ * `RedisProgress` lists as delivered are skipped, so what a client has deleted stays deleted.
  */
 class DatabaseRestore {
   doneCount = 0
   readonly #options: DatabaseOptions
   readonly #found: Found
   readonly #wholeBytesMax: number
-  /** Also the time at which the saved keys are read, so that they have the same positions in all runs. */
+  /** When the first run began. The saved keys are read as of this time, so that they have the same positions in all runs. */
   #begunMs: number | undefined
   #knownProgress: RedisProgress | undefined
 
@@ -199,7 +202,7 @@ class DatabaseRestore {
     return this.#knownProgress
   }
 
-  /** Returns the time in the marker. An earlier attempt may have written it, also one of a run that was killed. */
+  /** Creates the marker and returns its `begunMs`. An earlier attempt, also of a run that was killed, may have created it. */
   async #begin(): Promise<number> {
     const { time, calls, source, savedAt, onConflict } = this.#options
     const { markerCalls } = this.#found
@@ -282,7 +285,7 @@ class DatabaseRestore {
     // The steps have not run if a late request of an earlier attempt came first.
     await this.#run([cleaning.command])
     if (refusal === undefined) return
-    // A missing key has expired.
+    // "no such key" means that the temporary key has expired.
     if (refusal.message.includes('no such key') || (await this.#exists(key))) await skip()
     else await this.#writeInPlace(saved)
   }
@@ -310,7 +313,7 @@ class DatabaseRestore {
     return (await this.#run([['EXISTS', key]]))[0] !== 0
   }
 
-  /** It only adds, because clients may have written to the key. */
+  /** Writes the value, but removes nothing from the key, because clients may have written to it. */
   async #addMissing(saved: PlacedValue): Promise<void> {
     if (this.#isWhole(saved)) {
       const [reply] = await this.#options.calls.send([restoreCommandOf(saved)])

@@ -7,7 +7,7 @@ import type { Command } from './redis-calls.ts'
 import type { SavedValue } from './saved-database.ts'
 
 interface ValueSize {
-  /** What a write of the whole value counts against the limit of a command. It is also about its memory. */
+  /** What a write of the whole value counts against the limit of a command. It also estimates the value's memory. */
   readonly bytes: number
   readonly longestBytes: number
 }
@@ -29,7 +29,7 @@ export function sizeOfValue({ key, value }: SavedValue): ValueSize {
   return { bytes, longestBytes }
 }
 
-/** It writes all or nothing, and gets BUSYKEY if the key exists. */
+/** Returns a RESTORE command, which writes all or nothing, and gets BUSYKEY if the key exists. */
 export function restoreCommandOf({ key, value, expiresAt }: SavedValue): Command {
   // Only the newest encoding of a stream tells when its consumers were last active.
   const whole =
@@ -39,13 +39,13 @@ export function restoreCommandOf({ key, value, expiresAt }: SavedValue): Command
 }
 
 interface PieceOptions {
-  /** The key has this many of the first items. */
+  /** How many leading items the key has already. They are skipped. */
   readonly presentCount: number
   /** A field or a member that the key has keeps its value or its score. */
   readonly keepsValues: boolean
 }
 
-/** For a collection that is too large for one command. The TTLs are in `expiryCommandsOf`. */
+/** Yields the commands that write a collection too large for one command. The TTLs are in `expiryCommandsOf`. */
 export function* piecesOf(
   { key, value }: SavedValue,
   { presentCount, keepsValues }: PieceOptions,

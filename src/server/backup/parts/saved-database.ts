@@ -18,7 +18,7 @@ import { LastNames } from './last-names.ts'
 
 export interface SavedValue {
   readonly key: string
-  /** Infinity: never. */
+  /** The time of expiry in milliseconds. Infinity: never. */
   readonly expiresAt: number
   readonly value: Value
 }
@@ -28,14 +28,14 @@ export type SavedDatabase = (nowMs: number) => Iterable<SavedValue>
 
 export interface Buckets {
   readonly spool: Spool
-  /** Of the changes in one. As values in memory, they take several times as much. */
+  /** The intended size of the changes in one bucket. As values in memory, they take several times as much. */
   readonly bytesMax: number
 }
 
 /** What a first reading of an image finds of one database. */
 interface SurveyedDatabase {
   readonly physical: number
-  /** At least the size of its effects since its last flush. */
+  /** An upper bound for the size of the database's effects since its last flush. */
   readonly bytes: number
   readonly lastNames: LastNames
 }
@@ -43,7 +43,7 @@ interface SurveyedDatabase {
 /** The sorted changes wait in memory up to this size. */
 const waitingBytesMax = 4 * 1024 * 1024
 
-/** The always-writable database. `bytes` is the size of its pieces. */
+/** Sorts the updates of the always-writable database into buckets. `bytes` is the size of all `pieces`. */
 export function databaseOfUpdates(
   pieces: Iterable<Uint8Array>,
   bytes: number,
@@ -70,7 +70,7 @@ export function databaseOfUpdates(
   }
 }
 
-/** The logical databases of an image. */
+/** Reads an image once, and returns a function that describes each of its logical databases. */
 export function databasesIn(chunks: Iterable<Uint8Array>): (logical: number) => SurveyedDatabase {
   const lastNames = new LastNames()
   let [at, totalBytes] = [0, 0]
@@ -142,7 +142,7 @@ function* valuesIn(keyspace: Keyspace): Iterable<SavedValue> {
     for (const keys of keyspace.keysOf(slot)) {
       for (const key of keys.toSorted()) {
         const value = finish(copyValue(keyspace, key))
-        // All fields of a hash can have expired.
+        // The value is undefined for a hash whose fields have all expired.
         if (value !== undefined)
           yield { key, value: withArray(value), expiresAt: keyspace.expiryOf(key) ?? 0 }
       }
@@ -150,7 +150,7 @@ function* valuesIn(keyspace: Keyspace): Iterable<SavedValue> {
   }
 }
 
-/** The entries of a stream could be read only once. */
+/** Copies the entries of a stream into an array, because their iterator could be read only once. */
 function withArray(value: Value): Value {
   return value.type === 'stream' ? { ...value, items: [...value.items] } : value
 }

@@ -4,17 +4,17 @@ import type { LeaseRecord, StateItem } from '../../../etcd/mvcc/index.ts'
 import type { KeyFacts } from '../part-plans/index.ts'
 import { isMarkerKey } from './key-progress.ts'
 
-/** Two values with the same result are taken for equal. */
+/** Hashes a value. Two values with the same hash are taken for equal. */
 export type Digest = (value: Uint8Array) => string
 
 export interface SavedKey extends KeyFacts {
-  /** Of its last change. */
+  /** The revision of the key's last change. */
   readonly revision: number
   readonly valueBytes: number
 }
 
 export interface SavedKeys {
-  /** By their names after the prefix, with a character for each byte. They are in the order of their last changes. */
+  /** The keys by their names after the prefix, with a character for each byte, in the order of their last changes. */
   readonly keys: ReadonlyMap<string, SavedKey>
   readonly leases: ReadonlyMap<LeaseId, LeaseRecord>
   /** The first deletion after the last put, if the history has it. */
@@ -41,7 +41,7 @@ export function savedKeysIn(items: Iterable<StateItem>, prefix: string, digest: 
   return { keys, leases, deletionRevision }
 }
 
-/** Equal only for the same keys in the same order. So a later backup has the same one if nothing under the prefix has changed. */
+/** Returns a hash of the keys in their order. A later backup gives the same hash if nothing under the prefix has changed. */
 export function sourceOf({ keys }: SavedKeys, digest: Digest): string {
   let source = ''
   for (const [name, key] of keys)

@@ -30,20 +30,23 @@ export interface SavedQueue {
   readonly scheduleCount: number
   /** How far the records of its topic were copied. */
   readonly positions: readonly TopicPosition[]
-  /** By the state in which they were saved. */
+  /** The number of jobs, by the state in which they were saved. */
   readonly jobCounts: readonly number[]
-  /** Children in other queues that were not over. */
+  /** The number of unfinished children in other queues. */
   readonly cutChildCount: number
-  /** Jobs that are not over, and whose parents are in other queues. */
+  /** The number of unfinished jobs whose parents are in other queues. */
   readonly orphanCount: number
-  /** The same in each call. `target` is the new name of the queue. */
+  /** Yields the entries to restore, the same in each call. `target` is the new name of the queue. */
   entries(target: string): Iterable<RestoredEntry>
 }
 
 const [jobsSeries, partsSeries] = [`${jobSeries}/queue/jobs`, `${jobSeries}/queue/parts`]
 const noPart = { next: undefined, step: undefined, child: undefined, endsRun: false } as const
 
-/** Returns the queue, or else the names of all. `rows` come in the order of their keys. Errors: those of rows and spool. */
+/**
+ * Returns the queue `name`, or the names of all queues if it is missing. `rows` come in the order of their keys. Errors: those of
+ * rows and spool.
+ */
 export function savedQueueIn(
   rows: Iterable<JobTableRow>,
   name: string,
@@ -73,7 +76,7 @@ class QueueReader implements SavedQueue {
   readonly #spool: Spool
   readonly #writers = new Map([jobsSeries, partsSeries].map((name) => [name, new JobChunkWriter()]))
   readonly #schedules: JobSchedule[] = []
-  /** Both ascend at the end. The new number and order of a job are its places in them. */
+  /** The saved numbers and orders of the jobs, ascending after `finish`. A job's new number and order are its ranks in them. */
   readonly #numbers: number[] = []
   readonly #orders: number[] = []
   /** Jobs that are left out, and were about to cancel their children. */

@@ -19,7 +19,7 @@ import { type PartCluster, type PartRestore, packed, persistently } from './part
 
 export interface TopicOptions extends PlanOptions {
   readonly saved: SavedTopic
-  /** Has its records. */
+  /** Where the saved records are. */
   readonly files: { readonly disk: Disk; readonly directory: string }
   readonly target: string
   /** Runs while the topic is hidden, in each run. It gets the id of the topic. */
@@ -34,9 +34,9 @@ interface TopicRestore extends PartRestore {
 
 type Position = Pick<WriteStep, 'id' | 'partition' | 'startOffset'>
 
-/** A node takes 512 KiB more than `--max-request-bytes`. */
+/** Fits any node, which accepts 512 KiB beyond its `--max-request-bytes`. */
 const requestBytesMax = 480 * 1024
-/** Of one in JSON. */
+/** The size of one aborted transaction in the JSON of a request. */
 const abortedBytes = 100
 const partitionsAtOnce = 4
 
@@ -58,7 +58,7 @@ export async function prepareTopic(cluster: PartCluster, options: TopicOptions):
 }
 
 class TopicCopy {
-  /** With those of an earlier run. */
+  /** The bytes restored so far, including those of an earlier run. */
   bytes = 0
   readonly #cluster: PartCluster
   readonly #options: TopicOptions
@@ -76,7 +76,7 @@ class TopicCopy {
     const { id, restore } = found
     if (restore?.isRunning) {
       await this.#options.afterBegin?.(id)
-      // First, because a backup reads the progress of groups before it lists the topics.
+      // The groups come before the records, because a backup reads the progress of groups before it lists the topics.
       if (target === saved.name) await this.#restoreGroups(id)
       const ends = [...found.ends]
       await forEachParallel(partitions.entries(), partitionsAtOnce, async ([partition, row], hasFailed) => {
@@ -94,7 +94,10 @@ class TopicCopy {
       await this.#ask({ step: 'groups', id, places })
   }
 
-  /** It reads all batches, because the outcome of a transaction depends on earlier ones. Returns the end that they have. */
+  /**
+   * Writes the missing batches, and returns the saved end offset. It reads all batches, because the outcome of a transaction
+   * depends on earlier ones.
+   */
   async #restorePartition(
     position: Position,
     row: PartitionRow,
@@ -112,12 +115,12 @@ class TopicCopy {
         this.bytes += batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
       }
     }
-    // All its records were deleted.
+    // Without any batch, because all records were deleted, the partition must still reach its start offset.
     await this.#writeUpTo(position, [], { end, wantedEnd })
     return wantedEnd
   }
 
-  /** `end` may be behind that of the partition. Returns the new one. */
+  /** Writes batches until the partition reaches `wantedEnd`, and returns its end. `end` is the last known end, which may lag. */
   async #writeUpTo(
     position: Position,
     batches: readonly RestoredBatch[],
