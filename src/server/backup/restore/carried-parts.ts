@@ -45,14 +45,14 @@ import { readStateInStore, type SavedState } from './saved-parts.ts'
 interface Carrying {
   readonly store: BackupStore
   readonly older: readonly OlderPart[]
-  /** It needs room for their Redis data, twice their records since the last base, and one increment. */
+  /** A local directory. It needs room for the parts' Redis data, twice their records since the last base, and one increment. */
   readonly scratch: string
 }
 
 /** What the store has of the older parts. */
 interface SavedParts {
   readonly rows: readonly BackupRow[]
-  /** From the file with `offset` on. */
+  /** Yields the batches of a partition, beginning with the file that contains `offset`. */
   batches(
     partition: string,
     offset: number,
@@ -114,7 +114,7 @@ async function savedParts(
       consistent.shards ?? [],
     )
   let { rows } = await openTopicBackup(disk, topics.directory, topics.list)
-  // No increment has changed what the last base has carried.
+  // The increments are replayed only if the last base does not have all the parts as of the same time.
   if (!older.every((part) => isAmong(part, backup.older ?? []))) {
     await present(addIncrements, 'the backup is a base')(replay)
     if (!older.every((part) => isAmong(part, olderParts(replay))))
@@ -141,7 +141,7 @@ function spoolOf(series: ReadonlySet<string>, spool: Spool): Spool {
   }
 }
 
-/** The chunks of the shards come first, and those of the databases last. */
+/** Adds the Redis images of a base to the replay. The chunks of the shards come first, and those of the databases last. */
 async function addImages(
   replay: Replay,
   chunks: AsyncIterable<Uint8Array>,
@@ -195,7 +195,10 @@ function completed(source: ClusterSource, older: readonly OlderPart[], saved: Sa
   }
 }
 
-/** Only a replay reads a base, so the order of its shards and the numbers of their keys do not matter. */
+/**
+ * Adds the saved images of the offline parts to the Redis messages. Only a replay reads a base, so the order of its shards and
+ * their key counts do not matter.
+ */
 async function* withImages(
   messages: ReturnType<ClusterSource['redis']>,
   older: readonly OlderPart[],

@@ -32,7 +32,7 @@ export interface CheckedBackup {
   readonly topics: SavedTopics
   /** Only for the newest state of a continuous backup: the times that --at takes. */
   readonly span?: { readonly from: string; readonly to: string }
-  /** Set if an older base has replaced a damaged one. */
+  /** A warning, set if an older base was read in place of a damaged one. */
   readonly detour?: string | undefined
   readonly clockWarning?: string | undefined
 }
@@ -41,7 +41,7 @@ export function foreignPartError(path: string): QuorateError {
   return new QuorateError('data-damaged', `${path} does not match the manifest: it is of another backup`)
 }
 
-/** Without `atMs`, the newest state. Error `flag-invalid`: the store has nothing for that time. */
+/** Downloads and checks the state at `atMs`, or else the newest. Error `flag-invalid`: the store has nothing for that time. */
 export async function fetchBackup(
   store: BackupStore,
   atMs: number | undefined,
@@ -54,7 +54,7 @@ export async function fetchBackup(
   return { ...result, detour, clockWarning: clockWarning(plan) }
 }
 
-/** The directory stays, unless `fill` fails. */
+/** Creates a directory for the backup in `scratch`, and calls `fill`. The directory stays, unless `fill` fails. */
 export async function withDirectoryFor<Result>(
   { backup }: StateSource,
   scratch: string,
@@ -71,7 +71,7 @@ export async function withDirectoryFor<Result>(
 async function fetchState(plan: RestorePlan, source: StateSource, directory: string): Promise<CheckedBackup> {
   const { index, atMs, backup } = plan
   const { stored, addIncrements } = source
-  // Their readers are synchronous. The topics, in a folder of their own, are streamed.
+  // The top-level files are downloaded, because their readers are synchronous. The topics, in their folder, are streamed.
   for (const { path } of stored.files().filter((file) => /^\w[\w.]*$/.test(file.path)))
     await download(stored, path, directory)
   const disk = mounted(stored, directory)

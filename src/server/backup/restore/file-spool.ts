@@ -3,10 +3,10 @@ import { QuorateError } from '../../../base/util/index.ts'
 import { frameOf, readPieces } from '../files/index.ts'
 import type { Spool } from '../increments/index.ts'
 
-/** A file of pieces for each name. There can be many, so none stays open. */
+/** A spool with one file of pieces for each name. There can be many files, so none stays open. */
 export class FileSpool implements Spool {
   readonly #directory: string
-  /** The names come from a store, so they are no part of a path. */
+  /** The files by name. They are numbered, because names come from a store and are not trusted as paths. */
   readonly #files = new Map<string, { readonly path: string; bytes: number }>()
   #fileCount = 0
 

@@ -90,7 +90,7 @@ function* replayedItems(replay: Replay, base: Backup): Iterable<StateItem> {
   for (const row of replayedJobs(replay, base)) yield { kind: 'job', ...row }
 }
 
-/** As `etcdctl snapshot save` would. */
+/** Writes the items as the file that `etcdctl snapshot save` would write. */
 async function writeKeys(path: string, items: Iterable<StateItem>): Promise<void> {
   const writer = new EtcdWriter({ storageVersion, members: [] })
   const chunks = encodeStateItems(items)

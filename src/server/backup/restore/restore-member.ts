@@ -44,7 +44,7 @@ interface RestoredParts {
 export interface RestoredRedis {
   readonly contentId: string
   readonly groups: readonly RestoredGroup[]
-  /** For the catalog. */
+  /** Returns the catalog entries of the Redis data. */
   entries(voters: readonly NodeId[]): readonly { readonly name: string; readonly value: Uint8Array }[]
 }
 
@@ -95,7 +95,7 @@ export async function reserveDirectory(dataDirectory: string): Promise<void> {
   await beginRestore(disk, dataDirectory).finally(() => lock.release())
 }
 
-/** Members with another revision or other parts would not agree, so all of that identifies the content. */
+/** Returns the id of all restored content. Members that restore another revision or other parts get another id. */
 function contentIdOf(
   { file, topics, redis }: RestoredParts,
   { bumpRevision = 0, skipsRevisions }: NewMember,
@@ -117,7 +117,7 @@ async function* otherGroups(
   if (redis !== undefined) yield* redis.groups
 }
 
-/** Withholds the last chunk if the backup was modified meanwhile. */
+/** Yields the chunks, and throws after the last one if the backup file was modified meanwhile. */
 function* unchanged(chunks: Iterable<Uint8Array>, file: BackupFile): Generator<Uint8Array, void, void> {
   yield* chunks
   file.requireUnchanged()

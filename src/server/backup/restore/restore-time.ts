@@ -20,7 +20,7 @@ export function parseRestoreTime(text: string, nowMs: number): number {
   )
 }
 
-/** The store cannot tell an idle cluster from an interrupted backup, so the operator must. */
+/** Warns if the state is long before --at. The store cannot tell an idle cluster from an interrupted backup; the operator can. */
 export function gapWarning(atMs: number, savedAt: string): string | undefined {
   const gapMs = atMs - Date.parse(savedAt)
   if (gapMs <= usualGapMsMax) return undefined

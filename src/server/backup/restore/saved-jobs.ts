@@ -24,7 +24,7 @@ export async function readSavedQueue(
   scratch: string,
 ): Promise<SavedJobs | SavedOldQueue> {
   const { savedAt, saved } = await readJobs(state, name, scratch)
-  // It has just read everything.
+  // `check` has nothing to do, because everything was just read.
   if ('row' in saved) return { savedAt, saved, digest, check: async () => undefined }
   const table = await readTopicTable(state)
   const old = await readSavedOldQueue(state, table, name)
@@ -70,7 +70,7 @@ async function readJobs(state: SavedState, name: string, scratch: string) {
   return { savedAt, saved }
 }
 
-/** The row of the queue keeps it, so it is short. */
+/** Returns a hash that is short, because the row of the queue stores it. */
 function digest(pieces: Iterable<Uint8Array>): string {
   const hash = createHash('sha256')
   for (const piece of pieces) hash.update(piece)

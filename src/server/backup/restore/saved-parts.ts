@@ -19,17 +19,17 @@ import { clockWarning } from './warnings.ts'
 
 /** A backup whose manifest was read. */
 export interface SavedState {
-  /** For a continuous backup, that of the base. */
+  /** For a continuous backup, the manifest of the base. */
   readonly manifest: Manifest
   readonly directory: string
-  /** Has the local files, and those of the topics. */
+  /** The disk on which both local files and the files of the topics can be opened. */
   readonly disk: Disk
   readonly stored?: { readonly store: BackupStore; readonly plan: RestorePlan; readonly source: StateSource }
 }
 
 export interface SavedPart {
   readonly savedAt: string
-  /** What offline groups have left older than that. */
+  /** The offline parts, whose data is older than `savedAt`. */
   readonly older?: readonly OlderPart[]
   /** Reads all that the restore will read. Error: `data-damaged`. */
   check(): Promise<void>
@@ -40,7 +40,10 @@ export function stateInDirectory(directory: string): SavedState {
   return { manifest: readManifest(directory), directory, disk: createNodeDisk() }
 }
 
-/** `read` runs again with an older base if it finds damage. Errors: those of `fetchBackup` and of `read`. */
+/**
+ * Opens the state at `atMs` and calls `read`, again with an older base if that finds damage. Errors: those of `fetchBackup` and
+ * of `read`.
+ */
 export async function readStateInStore<Result>(
   store: BackupStore,
   { atMs, scratch }: { readonly atMs: number | undefined; readonly scratch: string },
@@ -62,7 +65,7 @@ export async function readStateInStore<Result>(
   return { result, warnings: [detour, clockWarning(plan)] }
 }
 
-/** Makes a file beside the manifest local. Error: `data-damaged`. */
+/** Downloads a file that lies beside the manifest, or checks that it exists locally. Error: `data-damaged`. */
 export async function fetchFile({ stored, directory, disk }: SavedState, path: string): Promise<void> {
   if (stored !== undefined) await download(stored.source.stored, path.slice(directory.length + 1), directory)
   else if (!(await disk.exists(path))) throw incomplete(path)
@@ -72,7 +75,10 @@ export function incomplete(path: string): QuorateError {
   return new QuorateError('data-damaged', `the backup is incomplete: ${path} is missing`)
 }
 
-/** Without increments there is no replay. `reached` is called after each one at which a restore can end. */
+/**
+ * Replays the increments for one part. `replay` is undefined if there are none. `reached` is called after each increment at which
+ * a restore can end.
+ */
 export async function replayPart(
   { manifest, directory, stored }: SavedState,
   part: ReplayedPart,

@@ -42,7 +42,7 @@ export async function readSavedPrefix(
     })
   const digest = (value: Uint8Array): string => hash('sha256', value, 'base64')
   const saved = await withItems((items) => savedKeysIn(items, prefix, digest))
-  // It has just read everything.
+  // `check` has nothing to do, because everything was just read.
   if (saved.keys.size > 0 || mayBeEmpty)
     return { savedAt, saved, prefix, digest, withItems, check: async () => undefined }
   const before = increments.findLast(({ revision }) => revision < (saved.deletionRevision ?? 0))

@@ -39,7 +39,7 @@ interface SavedRedis extends SavedPart {
 
 const bucketBytesDefault = 16 * 1024 * 1024
 
-/** It sorts the database into files in `scratch`. Errors: `file-not-found`, which says what the backup has; `data-damaged`. */
+/** Sorts the database into files in `scratch`. Errors: `file-not-found`, which says what the backup has; `data-damaged`. */
 export async function readSavedRedis(
   state: SavedState,
   wanted: RedisDatabase,
@@ -65,11 +65,11 @@ export async function readSavedRedis(
     throw new QuorateError('file-not-found', text)
   }
   const source = `${(isAlwaysWritable ? redis : consistent)?.sha256}-${wanted}`
-  // It has just read everything.
+  // `check` has nothing to do, because everything was just read.
   return { savedAt, older, database, saved, source, check: async () => undefined }
 }
 
-/** `hasUpdates`: with the file of the always-writable database. */
+/** Returns local Redis files with the increments replayed. `hasUpdates`: also the file of the always-writable database. */
 async function redisFilesOf(
   state: SavedState,
   hasUpdates: boolean,
@@ -128,7 +128,7 @@ function consistentDatabase(files: RedisFiles, wanted: RedisDatabase, buckets: B
   }
 }
 
-/** By group. It reads the whole file, which is verified at its end. */
+/** Returns the result of `visit` for each wanted group. It reads the whole file, which is verified at its end. */
 function visitImages<Result>(
   { parts: { consistent }, paths }: RedisFiles,
   isWanted: (group: number) => boolean,

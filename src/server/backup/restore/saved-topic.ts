@@ -19,7 +19,7 @@ import { foreignPartError } from './checked-backup.ts'
 import { timeText } from './restore-time.ts'
 import { incomplete, replayPart, type SavedPart, type SavedState } from './saved-parts.ts'
 
-/** Each costs a few requests. */
+/** How many other backups are searched for a missing topic. Each costs a few requests. */
 const searchedBackupsMax = 30
 
 /** Errors: `file-not-found`, which says what the backup has; `data-damaged`. */
@@ -86,7 +86,7 @@ async function checkRecords(disk: Disk, backup: TopicBackup): Promise<void> {
   }).finally(() => progress.end())
 }
 
-/** Returns a time for --at. It looks into the lists of the other backups, the newest first. */
+/** Returns the end time of the newest other backup that has the topic, as a hint for --at. */
 async function searchTopic({ stored }: SavedState, name: string): Promise<number | undefined> {
   if (stored === undefined) return undefined
   const { store, plan } = stored

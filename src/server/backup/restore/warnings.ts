@@ -5,7 +5,7 @@ import { timeText } from './restore-time.ts'
 /** The longest period of a continuous backup. */
 const usualAgeMsMax = 30_000
 
-/** For the newest state. The store cannot tell an idle or stopped cluster from one that has saved elsewhere since. */
+/** Warns if the newest state is old. The store cannot tell an idle or stopped cluster from one that has saved elsewhere since. */
 export function ageWarning(savedAt: string, nowMs: number): string | undefined {
   if (nowMs - Date.parse(savedAt) <= usualAgeMsMax) return undefined
   return `the newest state in the store is from ${savedAt}. If the cluster took writes after that, they are missing`
