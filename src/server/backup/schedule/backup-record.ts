@@ -10,21 +10,24 @@ export interface BackupRecord {
   readonly savedMs?: number | undefined
   /** The attempt that holds the lease. Each write of the entry renews it. */
   readonly run?: { readonly id: string; readonly member: string } | undefined
-  /** The last increment has one of these marks, unless another cluster has saved there. The first is known to be stored. */
+  /** The last stored increment has one of these marks, unless another cluster saved there. The first is known to be stored. */
   readonly timelineMarks?: readonly string[]
   /**
-   * The last ones of earlier writers, and those from before a loss. The store can lose the increments after them, and their
+   * The last marks of earlier writers, and the marks from before a loss. The store can lose the increments after them, and their
    * timeline can return, as when a volume is mounted late.
    */
   readonly formerMarks?: readonly string[]
   /** The last time that the store lacked a part of the backup. */
   readonly loss?: { readonly atMs: number; readonly problem: string }
-  /** A member that stops counts up `demand`. The store has all writes that were acknowledged before `metDemand` was made. */
+  /**
+   * A stopping member asks for an increment by raising `demand`. The store has all writes acknowledged before `metDemand` was
+   * made.
+   */
   readonly demand?: number
   readonly metDemand?: number
-  /** Since `savedMs`. */
+  /** The number of failed attempts since the last success. */
   readonly failures: number
-  /** Where these attempts ran, the latest last. */
+  /** The members on which these attempts ran, the latest last. */
   readonly failedMembers: readonly string[]
   readonly problem?: string | undefined
   /** How many groups the increments leave out. It counts only with a `problem`. */
@@ -35,15 +38,15 @@ export interface BackupRecord {
 export interface Progress {
   readonly savedMs: number
   readonly demand: number
-  /** Why the last base has failed, or what is older. */
+  /** Why the last base has failed, or which groups are offline. */
   readonly problem: string | undefined
-  /** The exception: the store has the writes of these groups only up to `savedMs`, or one of them not at all. */
+  /** Set while groups are offline. The store has their writes only up to this `savedMs`. Undefined: one has no copy at all. */
   readonly offline?: { readonly groupCount: number; readonly savedMs: number | undefined }
 }
 
 export type Run = NonNullable<BackupRecord['run']>
 
-/** Others take over when the entry has not changed for this long. */
+/** Another member takes the backup over when the entry has not changed for this long. */
 export const leaseMs = 30_000
 const retries: BackoffPolicy = { firstMs: 2_000, maxMs: 60_000 }
 const pendingMarksMax = 16
@@ -63,7 +66,7 @@ export function decodeRecord(value: Uint8Array): BackupRecord {
   return parseShaped(utf8Decode(value), shape, 'the backup schedule')
 }
 
-/** For a member that runs no attempt. `unchangedMs`: for how long it has seen the record as it is. */
+/** Whether `member`, which runs no attempt, may begin one. `unchangedMs`: for how long it has seen the record as it is. */
 export function isDue(record: BackupRecord | undefined, member: string, unchangedMs: number): boolean {
   if (record?.run !== undefined) return record.run.member === member || unchangedMs >= leaseMs
   const failures = record?.failures ?? 0
@@ -84,7 +87,10 @@ export function begun(record: BackupRecord | undefined, run: Run, nowMs: number)
   return { ...before, run }
 }
 
-/** The pieces of failed attempts can arrive late, so their marks stay until the timeline is known to have grown. */
+/**
+ * Adds `next`, the mark of the increment about to be stored after the one marked `last`. The pieces of failed attempts can arrive
+ * late, so their marks stay until the timeline is known to have grown.
+ */
 export function announced(record: BackupRecord, last: string | undefined, next: string): BackupRecord {
   const [known, ...pending] = record.timelineMarks ?? []
   const kept = known === (last ?? '') ? pending.slice(-pendingMarksMax) : []
@@ -93,7 +99,7 @@ export function announced(record: BackupRecord, last: string | undefined, next: 
   return { ...record, formerMarks, timelineMarks: [last ?? '', ...kept, next] }
 }
 
-/** A timeline that ends with one of these may be continued. */
+/** Returns the marks of this cluster. A timeline that ends with one of them may be continued. */
 export function knownMarks({ timelineMarks = [], formerMarks = [] }: BackupRecord): readonly string[] {
   return [...formerMarks, ...timelineMarks]
 }
@@ -118,7 +124,7 @@ export function demanded(
   return { ...(record ?? newRecord(nowMs)), demand: (record?.demand ?? 0) + 1 }
 }
 
-/** The store has all writes from before this demand, unless it has lost them since. */
+/** Whether the store has all writes from before this demand, and has not lost them since. */
 export function hasMet({ savedMs, metDemand = 0 }: Partial<BackupRecord>, demand: number): boolean {
   return savedMs !== undefined && metDemand >= demand
 }
@@ -149,7 +155,7 @@ export function failed(record: BackupRecord, { member }: Run, problem: string): 
   }
 }
 
-/** Without those that a later one of the same writer vouches for. */
+/** Returns the last marks, without those that a later mark of the same writer implies. */
 function newestMarks(marks: readonly string[]): readonly string[] {
   const all = [...new Set(marks)].filter((mark) => mark !== '')
   const isSurpassed = (mark: string): boolean =>

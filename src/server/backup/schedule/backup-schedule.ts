@@ -23,16 +23,16 @@ import {
 
 /** What an attempt needs of the catalog. */
 export interface BackupLease {
-  /** One of them ends the timeline. */
+  /** The marks that this cluster has announced. The last increment of the timeline should have one of them. */
   readonly marks: readonly string[]
-  /** As far as the cluster knows. */
+  /** Whether the catalog says that the store has a backup. */
   readonly hasBackup: boolean
   /** Adds the mark of the increment after `last`. Error: `no-leader`. */
   announce(last: string | undefined, next: string): Promise<void>
   /** Returns the number of the last demand for an increment, after `waitMs` or as soon as that is above `known`. */
   awaitDemand(known: number, waitMs: number): Promise<number>
   saved(progress: Progress): void
-  /** The newest state cannot be restored, until the next `saved`. Error: `no-leader`. */
+  /** Records that the newest state cannot be restored, until the next `saved`. Error: `no-leader`. */
   lost(problem: string): Promise<void>
 }
 
@@ -40,14 +40,14 @@ export interface BackupLease {
 export type RunBackup = (lease: BackupLease, signal: AbortSignal) => Promise<never>
 
 export interface BackupStatus {
-  /** The writes of this last span may be missing in the store. Without a backup, the time since the first attempt. */
+  /** The store may lack the writes of the last `ageMs`. Without a backup, this is the time since the first attempt. */
   readonly ageMs: number
   readonly hasBackup: boolean
-  /** The attempts that have failed in that span. A failed base counts until the next one succeeds, and a loss for an hour. */
+  /** The attempts that have failed since then. A failed base counts until the next one succeeds, and a loss for an hour. */
   readonly failures: number
-  /** The cause of the last one. */
+  /** The cause of the last failure. */
   readonly problem?: string | undefined
-  /** The backup goes on without them. `ageMs` is then that of the oldest, and `problem` names their data. */
+  /** How many offline groups the backup leaves out. `ageMs` is then that of the oldest, and `problem` names their data. */
   readonly offlineGroups: number
 }
 
@@ -65,11 +65,11 @@ interface ScheduleOptions {
 
 const tickMs = 1_000
 const commitMsMax = 5_000
-/** A member that stops lets the next one begin at once, if it has a majority. */
+/** How long a stopping member tries to release its lease, so that the next member can begin at once. */
 const releaseMsMax = 500
-/** For all calls of `catchUp` together. A node has eight seconds to stop. */
+/** The time limit for all calls of `catchUp` together. A node has eight seconds to stop. */
 const catchUpMsMax = 4_000
-/** The last member of a cluster waits this long in vain. */
+/** The time limit for committing a demand. The last member of a cluster has no majority, and waits this long in vain. */
 const demandMsMax = 1_500
 const renewalMs = 5_000
 /** A member that cannot renew its lease ends its save well before another one takes over. */
@@ -89,7 +89,7 @@ export class BackupSchedule {
     | undefined
   readonly #stopper = new AbortController()
   #catchUpLeftMs = catchUpMsMax
-  /** While the member waits for the backup, it may begin one attempt out of turn. */
+  /** While this member waits in `catchUp`, it may begin one attempt out of turn. This is the state of that attempt. */
   #urgency: 'none' | 'may-begin' | 'has-begun' | 'has-failed' = 'none'
 
   constructor(options: ScheduleOptions) {
@@ -148,7 +148,7 @@ export class BackupSchedule {
     return this.#stopper.signal.aborted
   }
 
-  /** Returns why it was not saved. */
+  /** Demands an increment and waits for it. Returns why it was not saved, or undefined on success. */
   async #demandIncrement(deadlineMs: number): Promise<string | undefined> {
     const { time } = this.#options
     const leftMs = (): number => Math.max(0, deadlineMs - time.monotonicMs())
@@ -193,7 +193,7 @@ export class BackupSchedule {
     }
   }
 
-  /** Nobody saves what this member waits for. */
+  /** Whether this member should begin an attempt at once: it waits for an increment, and no other member runs the backup. */
   #isUrgent({ run }: Partial<BackupRecord>): boolean {
     const { group, isFit } = this.#options
     return (
@@ -216,7 +216,7 @@ export class BackupSchedule {
     }
     const run = { id: formatId(randomU64(entropy)), member }
     let claimed: BackupRecord | undefined
-    // A demand changes the entry, too.
+    // A demand also changes the version, so an urgent member only checks that nobody holds the lease.
     const isClaimed = await this.#change((current, currentVersion) => {
       const isFree = currentVersion === version || (this.#urgency !== 'none' && current?.run === undefined)
       claimed = isFree && !this.#isStopped ? begun(current, run, nowMs) : undefined
@@ -258,7 +258,7 @@ export class BackupSchedule {
         return this.#read().record?.demand ?? 0
       },
       saved: (progress) => {
-        // The commit of a later loss can overtake this one.
+        // A loss that is reported later can be committed first, and this progress must not erase it.
         const countBefore = lossCount
         void this.#changeOwn(run, (record) =>
           lossCount === countBefore ? succeeded(record, progress) : record,
@@ -297,7 +297,7 @@ export class BackupSchedule {
     })
   }
 
-  /** A member whose state has become suspect loses its lease, and commits no further increment. */
+  /** Changes the record only while `run` holds the lease and the member is fit. So a suspect member commits no increment. */
   #changeOwn(run: Run, next: (record: BackupRecord) => BackupRecord): Promise<boolean> {
     return this.#change((record) =>
       record?.run?.id === run.id && this.#options.isFit() ? next(record) : undefined,
