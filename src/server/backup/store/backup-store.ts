@@ -28,17 +28,17 @@ import {
 import { Timeline } from './timeline.ts'
 
 export interface SaveRequest {
-  /** Its id in hex. */
+  /** The id of the cluster in hex. */
   readonly cluster: string
-  /** Before the first read of the cluster. */
+  /** A time before the first read of the cluster. */
   readonly beganMs: number
   /** How far back a restore must be possible. Undefined: no backup expires. */
   readonly retentionMs: number | undefined
-  /** Of a continuous backup. It is called when all files are written. */
+  /** Only for a base. Called when all files are written, it returns the place of the base in the timeline. */
   readonly link?: (wholeBytes: number) => Promise<TimelineLink>
-  /** Of a continuous backup: the parts that are copied from the store. */
+  /** Only for a base: the offline parts, which are copied from the store. */
   readonly older?: readonly OlderPart[]
-  /** By the name of a new file: whether it shares an object with others if it is small. The next backup then lacks it. */
+  /** Whether a new file with this name goes into a pack if it is small. The next backup cannot inherit packed files. */
   readonly isPacked?: (name: string) => boolean
 }
 
@@ -55,10 +55,10 @@ interface Head {
 
 const indexKey = 'index'
 export const savesPrefix = 'saves/'
-/** Nothing else is ever removed. */
+/** Matches the objects that saves write. Garbage collection removes nothing else under `saves/`. */
 const objectForm = /^(saves\/(\d{10})-[\da-f]{16})\/(?:\d+|files|index|probe)$/
 const indexBytesMax = 4 * 1024 * 1024
-/** These fit into the index. */
+/** This many backups fit into the index. */
 const backupsMax = 12_000
 const tableBytesMax = 256 * 1024 * 1024
 const tableShape: JsonShape = [
@@ -78,12 +78,12 @@ export class BackupStore {
   readonly url: string
   readonly timeline: Timeline
   readonly #store: ObjectStore
-  /** For everything but the index. */
+  /** The store with encryption, which everything but the index uses. */
   readonly #objects: Objects
   readonly #secret: Uint8Array | undefined
   readonly #keyId: string | undefined
   readonly #time: Pick<Time, 'wallMs'>
-  /** The calls of `distrustObjects` that no save has answered yet. */
+  /** The calls of `distrustObjects` since the last successful save began. */
   #distrustCount = 0
 
   constructor(store: ObjectStore, time: Pick<Time, 'wallMs'>, secret?: Uint8Array) {
@@ -96,7 +96,7 @@ export class BackupStore {
     this.#time = time
   }
 
-  /** It has at least one backup, and needs no key. Error: `file-not-found`. */
+  /** Returns the index, which has at least one backup. It needs no encryption key. Error: `file-not-found`. */
   async index(): Promise<StoreIndex> {
     const head = await this.#readHead()
     if (head !== undefined && head.index.backups.length > 0) return head.index
@@ -109,7 +109,7 @@ export class BackupStore {
     return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
   }
 
-  /** The objects that a restore of this backup reads, by key. The table is verified by this call, and has no files. */
+  /** Returns the objects that a restore of this backup reads, by key, including its table of files, which this call verifies. */
   async objectsOf(backup: StoredBackup): Promise<ReadonlyMap<string, StoredObject>> {
     const key = tableKeyOf(backup)
     return this.#objectsWith(await this.#readTable(backup)).set(key, { key, bytesMin: 1, files: [] })
@@ -120,12 +120,12 @@ export class BackupStore {
     return verifyObject(this.#store, this.#secret, object)
   }
 
-  /** An object of the last backup has changed. So the next save shares none with it. */
+  /** Makes the next save share no object with the last backup. Call it when one of these objects has changed. */
   distrustObjects(): void {
     this.#distrustCount++
   }
 
-  /** It reads one byte. */
+  /** Whether the object exists. Reads one byte of it. */
   async has(key: string): Promise<boolean> {
     try {
       for await (const _ of this.#store.download(key, { start: 0, end: 1 })) break
@@ -175,7 +175,7 @@ export class BackupStore {
       await directory.packs.finish()
     } catch (error) {
       await directory.packs.abort()
-      // Otherwise the next successful save removes them.
+      // If this removal fails, the next successful save removes the objects.
       await this.#removeAll(this.#store.list(`${folder}/`)).catch(() => undefined)
       throw error
     }
@@ -206,7 +206,7 @@ export class BackupStore {
     const oldest = present(backups[0], 'the index has a backup')
     const newest = present(backups.at(-1), 'the index has a backup')
     const folders = new Set(backups.map(({ folder }) => folder))
-    // Whatever a later backup uses of the expired ones, the oldest uses too. The first has inherited nothing.
+    // Every object that a later backup inherits from expired ones is in the oldest, too. Backup 1 has inherited nothing.
     const files = oldest.number === 1 ? [] : await this.#readTable(oldest)
     const inherited = new Set(files.map(({ key }) => key))
     await this.#removeAll(this.#store.list(savesPrefix), (key) => {
@@ -239,7 +239,7 @@ export class BackupStore {
     try {
       const object = await this.#store.get(indexKey, indexBytesMax)
       if (object !== undefined) return { index: decodeIndex(object.bytes, path), version: object.version }
-      // A new index would turn the backups into garbage.
+      // Backups without an index are damage: a new index would turn them into garbage.
       for await (const { key } of this.#store.list(savesPrefix))
         if (objectForm.test(key) && isTableKey(key))
           throw new QuorateError('data-damaged', `${path} is missing`)
@@ -268,7 +268,7 @@ export class BackupStore {
     return false
   }
 
-  /** The result names another cluster if that was faster. */
+  /** Creates the index and reads it back. The result names another cluster if that was faster. */
   async #createIndex(cluster: string): Promise<Head> {
     await this.#requireConditions()
     const index: StoreIndex = {
@@ -284,7 +284,7 @@ export class BackupStore {
     throw new QuorateError('unimplemented', `${this.url} does not return an object that was just written`)
   }
 
-  /** Some servers accept the conditions and ignore them. Others refuse even the version that they have named. */
+  /** Tests conditional writes. Some servers ignore the conditions, and others refuse even the version that they have named. */
   async #requireConditions(): Promise<void> {
     const key = `${newFolder(1)}/probe`
     const isWritten = (expected?: string): Promise<boolean> =>
@@ -296,7 +296,7 @@ export class BackupStore {
       Uint8Array.of(1),
       (await this.#store.get(key, 1))?.version,
     )
-    // A repeated request is refused too, so only the content tells.
+    // A retry of a write that has succeeded is refused too, so only the content tells.
     const isRefused = !isReplaced && (await this.#store.get(key, 1))?.bytes[0] === 0
     await this.#store.remove(key)
     if (!isIgnored && !isRefused) return
@@ -318,13 +318,13 @@ export class BackupStore {
     )
   }
 
-  /** None if the backup has lost an object or a part of one, so that the next one is whole again. */
+  /** Returns the files that the next backup may inherit. None if an object is lost or truncated, so that all are saved anew. */
   async #reusableFiles(backup: StoredBackup): Promise<readonly StoredFile[]> {
     const table = await this.#readTable(backup).catch((error: unknown) => {
       if (!isQuorateError(error, 'data-damaged')) throw error
       return []
     })
-    // One file of a pack would keep the deleted records of all others beyond the retention.
+    // Packed files are not inherited: one of them would keep the deleted records of all others beyond the retention.
     const files = table.filter(({ range }) => range === undefined)
     const missing = this.#objectsWith(files)
     for await (const { key, bytes } of this.#store.list(savesPrefix))
@@ -369,7 +369,7 @@ export class BackupStore {
     }
   }
 
-  /** After an error the backup may exist, so its objects must stay. */
+  /** Replaces the index if it is still at `version`. After an error the backup may exist, so its objects must stay. */
   async #commit(folder: string, index: StoreIndex, version: string): Promise<void> {
     const bytes = encodeChecked(index)
     if (bytes.length > indexBytesMax)
@@ -405,7 +405,7 @@ export function isTableKey(key: string): boolean {
   return key.endsWith('/files')
 }
 
-/** Undefined if it is damaged. Error: `format-unsupported`. */
+/** Decodes an index, or returns undefined if it is damaged. Error: `format-unsupported`. */
 function indexIn(bytes: Uint8Array): StoreIndex | undefined {
   try {
     return decodeIndex(bytes, indexKey)

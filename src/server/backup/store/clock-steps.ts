@@ -2,9 +2,9 @@
 
 /** What a commit says about the clock. */
 export interface Stamp {
-  /** Of its piece. */
+  /** The number of the piece with the commit. */
   readonly number: number
-  /** No increment was saved before it. */
+  /** Whether this is the first increment of the timeline. */
   readonly isFirst: boolean
   readonly endedMs: number
   /** How far the clock has stepped since the commit before. Undefined if the writer is new, or of an older release. */
@@ -19,11 +19,11 @@ export interface ClockReading {
 }
 
 interface Step {
-  /** The place of the first stamp after it. */
+  /** The index of the first stamp after the step. */
   readonly at: number
   readonly endedMs: number
   readonly ms: number
-  /** Otherwise `ms` is the time between two stamps, which also has the time that has really passed. */
+  /** Whether the writer measured the step. If not, `ms` is the time between two stamps, which includes real time. */
   readonly isMeasured: boolean
 }
 
@@ -31,7 +31,7 @@ interface Step {
 export const wrongPiecesMax = 100
 const toleranceMs = 1_000
 
-/** `stamps` are in the order of the timeline. */
+/** Pairs the steps of the clock, and returns corrections for the times between them. `stamps` are in timeline order. */
 export function readClock(stamps: readonly Stamp[], wantedMs: number): ClockReading {
   const steps = stamps.map((stamp, at) => stepOf(stamp, stamps[at - 1], at))
   const forward = new Set(steps.filter(({ ms }) => ms > toleranceMs))
@@ -56,7 +56,7 @@ function stepOf({ isFirst, endedMs, stepMs }: Stamp, before: Stamp | undefined, 
   return { at, endedMs, ms: stepMs ?? endedMs - beforeMs, isMeasured: stepMs !== undefined }
 }
 
-/** The step forward that belongs to `back`. A pause looks like one, so pauses on both sides decide nothing. */
+/** Returns the forward step that cancels `back`. A pause looks like such a step, so with pauses on both sides there is none. */
 function partnerOf(back: Step, forward: readonly Step[]): Step | undefined {
   const near = forward.filter(({ at }) => Math.abs(at - back.at) <= wrongPiecesMax)
   const nearest = (fits: (step: Step) => boolean): readonly (Step | undefined)[] => [

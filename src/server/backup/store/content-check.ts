@@ -15,12 +15,12 @@ interface Candidate {
   readonly key: string
   readonly bytes: number
   readonly modifiedMs: number
-  /** Its time shows that it was written again, perhaps with the same content. */
+  /** The object's time shows that it was written again, perhaps with the same content. */
   isSuspect: boolean
   /** It has been read to its end. */
   isDone: boolean
   attemptCount: number
-  /** A large object takes several rounds. */
+  /** The reading that is under way. A large object takes several rounds. */
   open?: Verification | undefined
   damage?: string
 }
@@ -28,10 +28,10 @@ interface Candidate {
 const mebibyte = 1024 * 1024
 const roundObjectsMax = 100
 const roundBytesMax = 256 * mebibyte
-/** For objects that are not suspect. It keeps a change of the saving voter from costing the traffic of a restore. */
+/** Limits the reading of objects that are not suspect, so that a new saving voter does not cause the traffic of a restore. */
 const allowanceBytesMax = 1024 * mebibyte
 const allowanceBytesPerRound = mebibyte
-/** The store has answered a list before each of them, so a restore would fail too. */
+/** An object is damaged after this many failed reads. The store answered a list before each, so a restore would fail too. */
 const attemptsMax = 3
 
 /**
@@ -50,14 +50,14 @@ export class ContentCheck {
     this.#onDamage = onDamage
   }
 
-  /** It stays for as long as its object is needed. */
+  /** The first damaged object, if any. It is reported for as long as the object is needed. */
   get damage(): Damage | undefined {
     for (const { key, damage } of this.#candidates.values())
       if (damage !== undefined) return { key, cause: damage }
     return undefined
   }
 
-  /** An object that is known already can only become suspect. */
+  /** Adds an object to check. For a known object, only `isSuspect` can be set. */
   add({ key, bytes = 0, modifiedMs = 0 }: ListedObject, isSuspect: boolean): void {
     const known = this.#candidates.get(key)
     if (known !== undefined) known.isSuspect ||= isSuspect
@@ -72,7 +72,7 @@ export class ContentCheck {
     }
   }
 
-  /** It does nothing while the last round runs. */
+  /** Starts a round in the background, unless the last one still runs. */
   startRound(): void {
     if (this.#isReading) return
     this.#isReading = true
@@ -98,7 +98,7 @@ export class ContentCheck {
     }
   }
 
-  /** Takes the size of an object from the allowance, unless it is suspect or has been begun. */
+  /** Whether the object may be read now. Its size is taken from the allowance, unless it is suspect or has been begun. */
   #admit({ isSuspect, attemptCount, bytes }: Candidate): boolean {
     if (isSuspect || attemptCount > 0) return true
     if (bytes > this.#allowanceBytes) return false
@@ -135,9 +135,10 @@ export class ContentCheck {
 }
 
 /**
- * The keys of those that are newer than an object which was written after them. `listed` is a sorted list of pieces or of saves.
- * Pieces are written in the order of their keys. A table is written after the objects of its save, and of all earlier ones.
- * Only the store's own times are compared, so the clocks of the nodes do not matter.
+ * Returns the keys of objects that were rewritten: their time is later than that of an object that was written after them.
+ * `listed` is a sorted list of pieces or of saves. Pieces are written in the order of their keys. A table is written after the
+ * objects of its save, and of all earlier ones. Only the store's own times are compared, so the clocks of the nodes do not
+ * matter.
  */
 export function suspectKeys(listed: readonly ListedObject[]): ReadonlySet<string> {
   const keys = new Set<string>()

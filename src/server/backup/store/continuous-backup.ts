@@ -17,9 +17,9 @@ export type BackupEvent =
 export interface ContinuousBackupOptions extends IncrementWriterOptions {
   readonly store: BackupStore
   readonly cluster: string
-  /** Those that this cluster has announced. */
+  /** The marks of increments that this cluster has announced. */
   readonly marks: readonly string[]
-  /** The cluster takes the store for one with a base. */
+  /** Whether the cluster believes that the store has a base. */
   readonly hasBackup: boolean
   readonly periodMs: number
   readonly intervalMs: number
@@ -63,14 +63,14 @@ class ContinuousBackup {
   /** Undefined until there is a base. */
   #readBack: ReadBack | undefined
   #nextCheckMs = 0
-  /** As of the last check. */
+  /** Whether the last check of the store has found a loss. */
   #hasLoss = false
-  /** Since when no base is being saved. */
+  /** When the last attempt at a base ended. Undefined while a base is being saved. */
   #restingSinceMs: number | undefined
   #demand = 0
   #failures = 0
   #problem: string | undefined
-  /** A base has ended, and waits for the next increment. */
+  /** Set while a base whose files are written waits for the next increment. Calling it lets the base go on. */
   #awaited: (() => void) | undefined
 
   constructor(options: ContinuousBackupOptions, end: TimelineEnd) {
@@ -120,14 +120,17 @@ class ContinuousBackup {
     return { ...progress, offline, problem: offlineProblem(older) + base }
   }
 
-  /** Perhaps only this voter cannot reach a group. So the next one tries, and goes on if it fares no better. */
+  /**
+   * Ends this attempt if a group has newly gone offline, because perhaps only this voter cannot reach it. The next voter goes on
+   * without the group if it fares no better.
+   */
   #handOverIfOffline(before: readonly OlderPart[]): void {
     const older = this.#writer.older.filter(hasData)
     if (older.some((part) => !isAmong(part, before)))
       throw new QuorateError('cluster-unhealthy', offlineProblem(older))
   }
 
-  /** Between two increments, so that all pieces are stored. */
+  /** Checks the store for losses. Call it between two increments, when all pieces are stored. */
   async #checkIfDue(readBack: ReadBack): Promise<void> {
     const { time, periodMs } = this.#options
     if (time.monotonicMs() < this.#nextCheckMs) return
@@ -137,14 +140,17 @@ class ContinuousBackup {
     if (loss !== undefined) await this.#reportLoss(loss)
   }
 
-  /** In a replaced store, the next attempt finds out which timeline is there. */
+  /** Records a loss. If the store was replaced, it ends this attempt, and the next one finds out which timeline is there. */
   async #reportLoss({ problem, isReplaced }: Loss): Promise<void> {
     const repair = this.#problem === undefined ? '' : `. The last base has failed: ${this.#problem}`
     await this.#options.lost(problem + repair)
     if (isReplaced) throw new QuorateError('data-damaged', problem)
   }
 
-  /** The period knows the load of the last increment. The log shows a sudden one, as far as this node replicates it. */
+  /**
+   * Waits until `nextMs`, or a demand, or until the node's log has grown by an increment's worth. `nextMs` reflects only the load
+   * of the last increment, and the log shows a sudden one.
+   */
   async #waitForNext(nextMs: number, loggedBefore: number): Promise<void> {
     const { time, loggedBytes } = this.#options
     const leftMs = (): number => Math.max(0, nextMs - time.monotonicMs())
@@ -165,13 +171,13 @@ class ContinuousBackup {
     return this.#writer.end.commit?.totalBytes ?? 0
   }
 
-  /** The next check finds the new base. One that has failed may be in the index, too. */
+  /** Notes the end of a base, and makes a check due, which finds it. Even a base that has failed may be in the index. */
   #rest(): void {
     this.#restingSinceMs = this.#options.time.monotonicMs()
     this.#nextCheckMs = this.#restingSinceMs
   }
 
-  /** Nothing could be restored from increments before it. */
+  /** Saves a base before the regular increments begin, because nothing could be restored from them without one. */
   async #saveFirstBase(): Promise<Base> {
     await this.#writer.begin()
     this.#writer.forgetOlder()
@@ -180,7 +186,7 @@ class ContinuousBackup {
     return present(backups.findLast(isBase), 'the base is in the index')
   }
 
-  /** Between two increments, so that the cursor of the timeline is older than the base. */
+  /** Call it between two increments, so that the cursor of the timeline is older than the base. */
   #startBaseIfDue(newest: Base): void {
     if (this.#restingSinceMs === undefined) return
     const { time } = this.#options
@@ -198,7 +204,7 @@ class ContinuousBackup {
     void this.#saveBeside().then(() => this.#rest())
   }
 
-  /** After a failure, the increments go on, and continue the last base. */
+  /** Saves a base while the increments go on. If it fails, they continue the last base. */
   async #saveBeside(): Promise<void> {
     const nextIncrement = (): Promise<void> =>
       new Promise((resolve) => {
@@ -213,7 +219,7 @@ class ContinuousBackup {
     }
   }
 
-  /** `nextIncrement` resolves when the timeline has one that began after the call, with all rows. */
+  /** `nextIncrement` resolves when the timeline has an increment with all rows that began after the call. */
   async #saveBase(nextIncrement: () => Promise<unknown>): Promise<void> {
     const { store, cluster, retentionMs, time, saveBase, report } = this.#options
     const start = { first: this.#writer.end.last + 1, priorBytes: this.#totalBytes }
@@ -221,7 +227,7 @@ class ContinuousBackup {
     const { older } = this.#writer
     const link = async (wholeBytes: number): Promise<TimelineLink> => {
       await nextIncrement()
-      // Its last rows are in increments from before the exact one, which the retention would remove with the last base.
+      // The last rows of a group that went offline meanwhile are in increments that would expire with the previous base.
       if (!this.#writer.older.every((part) => isAmong(part, older)))
         throw new QuorateError('cluster-unhealthy', 'a group has gone offline during the base')
       return { ...start, exact: this.#writer.end.committed, wholeBytes }

@@ -21,7 +21,7 @@ import {
 
 const readBytes = 1024 * 1024
 const partForm = /^[\da-f]{16}\.part$/
-/** A file that has not grown for so long belongs to a dead process. */
+/** A `.part` file that has not grown for this long belongs to a dead process. */
 const partMsMax = 24 * 60 * 60 * 1_000
 
 /**

@@ -25,7 +25,7 @@ export function readBackupKey(path: string): Uint8Array {
     const file = statSync(path)
     if (file.isFile() && file.size <= keyFileBytesMax) text = readFileSync(path, 'utf8').trim()
   } catch (error) {
-    // The key itself may have been given in place of its path.
+    // The message omits the path, because the key itself may have been given in its place.
     throw new QuorateError('flag-invalid', `--backup-key-file: ${messageOf(error).split(',')[0]}`)
   }
   if (/^[\da-f]{64}$/i.test(text)) return Buffer.from(text, 'hex')
@@ -39,7 +39,7 @@ export function keyIdOf(secret: Uint8Array): string {
   return hexFromBytes(derive(secret, emptyBytes, 'key id').subarray(0, 8))
 }
 
-/** Without a secret, nothing changes. With one, a download also fails with `data-damaged`. */
+/** Wraps `objects` in encryption, if there is a secret. A download can then also fail with `data-damaged`. */
 export function encrypted(objects: Objects, secret: Uint8Array | undefined): Objects {
   if (secret === undefined) return objects
   return {

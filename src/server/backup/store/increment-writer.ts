@@ -26,13 +26,13 @@ export class IncrementWriter {
   readonly #id = randomBytes(8).toString('hex')
   #markCount = 0
   #end: TimelineEnd
-  /** Ahead of the commit after increments without changes. */
+  /** Where the next increment begins. It is ahead of the last commit after increments without changes, which are not stored. */
   #cursor: Cursor | undefined
   /** The cursor has all writes that were acknowledged by then, except in its older parts. */
   #savedMs: number | undefined
   /** The wall clock less the monotonic one, at the last commit of this writer. */
   #clockOffsetMs: number | undefined
-  /** One piece travels while the next is filled. */
+  /** The upload that is under way. One piece travels while the next is filled. */
   #sending: Promise<void> | undefined
 
   constructor(
@@ -53,20 +53,20 @@ export class IncrementWriter {
     return this.#end
   }
 
-  /** As of the last increment. */
+  /** The offline parts of the last increment. */
   get older(): readonly OlderPart[] {
     return this.#cursor?.older ?? []
   }
 
-  /** The store has no base, so no copy of the older parts. They are saved in full when their groups return. */
+  /** Marks the offline parts as having no copy, for a store without a base. They are saved in full when their groups return. */
   forgetOlder(): void {
     const older = this.older.map((part) => ({ ...part, savedMs: undefined }))
     if (this.#cursor !== undefined && older.length > 0) this.#cursor = { ...this.#cursor, older }
   }
 
   /**
-   * Lets an empty timeline begin now, because a base follows. One that has increments is continued, also without a base: that
-   * of a paused writer can still be committed. Both ways show which groups are offline.
+   * Prepares for a first base. An empty timeline begins at the present cursor. A timeline with increments is continued, because
+   * the base of a paused writer can still be committed. Both ways find out which groups are offline.
    */
   async begin(): Promise<void> {
     if (this.#cursor !== undefined) return void (await this.add(false))
@@ -76,7 +76,7 @@ export class IncrementWriter {
     })
   }
 
-  /** Writes nothing if nothing has changed. Returns the time up to which the timeline has all acknowledged writes. */
+  /** Saves an increment, unless nothing has changed. Returns the time up to which the timeline has all acknowledged writes. */
   async add(hasAllRows: boolean): Promise<number> {
     const { announce, time } = this.#options
     const { startMs, first, frames, bytes, cursor, hasChanges } = await this.#retried(() =>
@@ -143,7 +143,7 @@ export class IncrementWriter {
     this.#sending.catch(() => undefined)
   }
 
-  /** Repeats what the cluster has failed. The store has its own retries. */
+  /** Retries a call to the cluster. A failed upload is not retried here, because the store has its own retries. */
   async #retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (let count = 1; ; count++) {
       try {

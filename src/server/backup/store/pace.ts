@@ -8,9 +8,9 @@ export interface BaseState {
   /** The last piece with a commit, and the bytes of all increments up to it. */
   readonly committed: number
   readonly totalBytes: number
-  /** An object is missing, so the newest state cannot be restored from `newest`. */
+  /** Whether an object is missing, so that the newest state cannot be restored from `newest`. */
   readonly hasLoss: boolean
-  /** Since the last attempt at a base has ended. */
+  /** The time since the last attempt at a base has ended. */
   readonly restedMs: number
   readonly failures: number
   readonly nowMs: number
@@ -19,12 +19,12 @@ export interface BaseState {
 export const periodMsMin = 1_000
 /** An increment should begin when so much has changed. It then still fits into one piece. */
 export const incrementBytes: number = 0.75 * pieceBytes
-/** A restore keeps the increments of one base on its disk. */
+/** A base comes early once its increments exceed this and its own upload, because a restore keeps them on its disk. */
 const replayBytesMin = 2 * 1024 ** 3
-/** Topics are not compacted during a base, so bases leave a gap. */
+/** The usual gap between two bases is at most this. There must be one, because topics are not compacted during a base. */
 const gapMsMax = 60_000
 const retryMsMax = 600_000
-/** The index has room for them. */
+/** The index has room for this many bases. */
 const retainedBasesMax = 10_000
 const periodsPerCheck = 6
 const checkMsMax = 60_000
@@ -34,7 +34,7 @@ export function checkMsOf(periodMs: number): number {
   return Math.min(periodsPerCheck * periodMs, checkMsMax)
 }
 
-/** Under a high load, increments of one piece each cost few more requests than long ones, and lose less. */
+/** Returns the period, shortened under load so that an increment fills one piece. That loses less, for few more requests. */
 export function periodMsOf(usualMs: number, bytesPerMs: number): number {
   return Math.min(usualMs, Math.max(periodMsMin, incrementBytes / bytesPerMs))
 }
@@ -48,7 +48,7 @@ export function isBaseDue(
   if (restedMs < backoffMs(gaps, failures)) return false
   if (hasLoss) return true
   if (committed === exact) return false
-  // The clock of the last member may have been ahead.
+  // `restedMs` is a lower bound, because the clock of the member that saved the base may have been ahead.
   const ageMs = Math.max(nowMs - newest.beganMs, restedMs)
   const isLong = totalBytes - priorBytes > Math.max(replayBytesMin, wholeBytes)
   return ageMs >= (isLong ? retentionMs / retainedBasesMax : intervalMs)

@@ -18,7 +18,7 @@ export class Packs implements Objects {
   /** By the key of the packed object. */
   readonly ranges: Map<string, PackedRange> = new Map()
   readonly #store: ObjectStore
-  /** A pack takes the key of its first object. */
+  /** The pack that is being written. It has the key of its first object. */
   #open: { readonly key: string; readonly upload: ObjectUpload; bytes: number } | undefined
 
   constructor(store: ObjectStore) {

@@ -18,7 +18,7 @@ interface Expected {
   readonly tag?: string | undefined
 }
 
-/** Three requests to S3. The next check goes on from there. */
+/** How many keys one check lists: three requests to S3. The next check goes on from there. */
 const listedKeysMax = 3_000
 
 /**
@@ -31,9 +31,9 @@ export class ReadBack {
   readonly #content: ContentCheck
   #base: Base
   #baseObjects: ReadonlyMap<string, StoredObject> = new Map()
-  /** Of the base, sorted. Undefined until its first check. */
+  /** The sorted keys of the objects of the base. Undefined until its first check. */
   #keys: readonly string[] | undefined
-  /** Of the objects of the base, and of the pieces since. */
+  /** What is known of the objects of the base and of the pieces since, by key. */
   #expected = new Map<string, Expected>()
   /** By prefix, the key after which the next check goes on. */
   readonly #listed = new Map<string, string>()
@@ -49,19 +49,19 @@ export class ReadBack {
     this.#base = base
   }
 
-  /** The newest one at the last check. */
+  /** The newest base that the last check has found. */
   get base(): Base {
     return this.#base
   }
 
-  /** One small request while all is well. The name of a base is random, so no other store has its table. */
+  /** Finds out whether the store was replaced, usually by one small request for the base's table, whose name is random. */
   async probe(): Promise<Loss | undefined> {
     if (await this.#store.has(tableKeyOf(this.#base))) return undefined
     const found = await this.#newestBase()
     return 'problem' in found ? found : undefined
   }
 
-  /** The first check of a base looks for all objects. A loss stays until there is a newer base. */
+  /** Returns a loss, if any, which stays until there is a newer base. The first check of a base lists all objects. */
   async check(lastPiece: number): Promise<Loss | undefined> {
     const newest = await this.#newestBase()
     if ('problem' in newest) return newest
@@ -131,12 +131,12 @@ export class ReadBack {
     return keys
   }
 
-  /** `keys` are sorted. */
+  /** Lists the next `keysMax` objects under `prefix`, and describes one of the sorted `keys` that is missing or changed. */
   async #findProblem(prefix: string, keys: readonly string[], keysMax: number): Promise<string | undefined> {
     const after = this.#listed.get(prefix) ?? keys[0]?.slice(0, -1) ?? ''
     this.#listed.delete(prefix)
     const wanted = keys.filter((key) => key > after)
-    // Those that are wanted, and the tables of earlier bases, whose times vouch for the objects that this one shares.
+    // The wanted objects, and the tables of earlier bases, whose times vouch for the objects that this base inherits.
     const seen: ListedObject[] = []
     let [foundCount, listedCount] = [0, 0]
     for await (const object of this.#store.list(prefix, after)) {
@@ -155,13 +155,13 @@ export class ReadBack {
     }
     this.#addContent(seen)
     const missing = this.#listed.has(prefix) ? undefined : wanted[foundCount]
-    // Some servers list in an order of their own.
+    // The object is asked for directly, because some servers do not list in sorted order.
     return missing === undefined || (await this.#store.has(missing))
       ? undefined
       : `has lost the object ${missing}`
   }
 
-  /** `objectsOf` has read the table. */
+  /** Hands the objects to the content check, except tables: `objectsOf` has verified that of the base. */
   #addContent(seen: readonly ListedObject[]): void {
     const suspects = suspectKeys(seen)
     for (const object of seen.filter(({ key }) => !isTableKey(key))) {

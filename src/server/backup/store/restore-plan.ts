@@ -22,14 +22,14 @@ export interface StateSource {
   readonly addIncrements: ((replay: Replay) => Promise<Replayed>) | undefined
 }
 
-/** Each can take as long as a restore. */
+/** How many bases are tried. Each can take as long as a restore. */
 const readBasesMax = 3
 
 /** Errors: those of the store; `flag-invalid` if all backups are later than `atMs`. */
 export async function planRestore(store: BackupStore, atMs: number | undefined): Promise<RestorePlan> {
   const index = await store.index()
   const { backups } = index
-  // The time of a base may be wrong in either direction, so that of its increment decides.
+  // The time of a base may be wrong in either direction, so the corrected time of its `exact` increment decides.
   const latest = backupAt(backups, atMs ?? Number.POSITIVE_INFINITY)
   for (const backup of backups.slice(0, latest ? backups.indexOf(latest) + 1 : 1).reverse()) {
     const plan = { index, backup, atMs, shiftsMs: new Map<number, number>() }

@@ -1,12 +1,12 @@
 import { type JsonShape, QuorateError, utf8Decode } from '../../../base/util/index.ts'
 import { decodeChecked } from './checked-json.ts'
 
-/** A save keeps the fields that it does not know. */
+/** The list of the backups in a store. A save keeps the fields that it does not know. */
 export interface StoreIndex {
   readonly format: typeof indexFormat
   /** Id of the cluster in hex. */
   readonly cluster: string
-  /** The ids of its data directories, by member. They tell it from a later cluster with the same flags. */
+  /** The ids of the cluster's data directories, by member. They tell it from a later cluster with the same flags. */
   readonly directories: Readonly<Record<string, string>>
   /** Identifies the encryption key. Undefined: the objects are not encrypted. */
   readonly keyId?: string | undefined
@@ -16,12 +16,12 @@ export interface StoreIndex {
 
 export interface StoredBackup {
   readonly number: number
-  /** Has the objects that its save has written. */
+  /** The folder with the objects that this backup's save has written. */
   readonly folder: string
-  /** It has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
+  /** The backup has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
   readonly beganMs: number
   readonly endedMs: number
-  /** Of all its files, the shared ones too. */
+  /** The size of all files, including inherited ones. */
   readonly bytes: number
   /** Absent in a backup that was saved by hand. */
   readonly timeline?: TimelineLink
@@ -29,17 +29,17 @@ export interface StoredBackup {
   readonly older?: readonly { readonly group: number; readonly savedMs?: number | undefined }[]
 }
 
-/** A backup of a continuous backup. */
+/** A whole backup that belongs to a continuous backup, and onto which increments are replayed. */
 export type Base = StoredBackup & { readonly timeline: TimelineLink }
 
 /** The place of a base in the timeline. */
 export interface TimelineLink {
-  /** A replay begins with this piece, and must reach the piece `exact`. */
+  /** A replay begins with the piece `first`, and gives a consistent state from the piece `exact` on. */
   readonly first: number
   readonly exact: number
-  /** Of all increments before `first`. */
+  /** The size of all increments before `first`. */
   readonly priorBytes: number
-  /** Of the parts that each base uploads anew. */
+  /** The size of the parts that each base uploads anew. */
   readonly wholeBytes: number
 }
 

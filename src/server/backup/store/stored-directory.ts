@@ -14,7 +14,7 @@ import { type PackedRange, Packs } from './packs.ts'
 export interface StoredFile {
   /** Relative to the backup directory. */
   readonly path: string
-  /** Of its object. */
+  /** The key of the file's object. */
   readonly key: string
   readonly bytes: number
   readonly sha256: string
@@ -25,13 +25,13 @@ export interface StoredFile {
 /** A pack, or the object of one file. */
 export interface StoredObject {
   readonly key: string
-  /** A pack also has the files that were removed before the commit. */
+  /** The object has at least this size. A pack can be larger, by the files that were removed before the commit. */
   readonly bytesMin: number
   readonly files: readonly StoredFile[]
 }
 
 interface Writing {
-  /** For the new objects. */
+  /** The folder for the new objects. */
   readonly folder: string
   /** Whether a file that is created under this name goes into a pack if it is small. */
   readonly isPacked?: ((name: string) => boolean) | undefined
@@ -39,7 +39,7 @@ interface Writing {
 
 type Content = Omit<StoredFile, 'path' | 'range'>
 
-/** What a file does not support, unless it replaces the method. */
+/** Default methods of a file, which all fail. A reader or writer replaces those that it supports. */
 const refusing = {
   size: refuse,
   read: refuse,
@@ -55,7 +55,7 @@ const refusing = {
  */
 export class StoredDirectory implements Disk {
   readonly path: string
-  /** Its writer must finish or abort them. */
+  /** The code that writes the directory must finish or abort the packs. */
   readonly packs: Packs
   /** The objects that a read has found missing or damaged. */
   readonly damagedKeys: Set<string> = new Set()

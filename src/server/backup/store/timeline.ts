@@ -1,4 +1,4 @@
-// A piece is `sized head | frames`, and its head is checked JSON.
+// The timeline stores increments in numbered objects, its pieces. A piece is `sized head | frames`; the head is checked JSON.
 import type { ListedObject, ObjectStore } from '../../../base/io/index.ts'
 import {
   ByteReader,
@@ -19,14 +19,14 @@ import { downloadWhole } from './stored-directory.ts'
 
 /** What the last piece of an increment says about it. */
 export interface Commit {
-  /** The cluster notes it before the piece is written, and so recognizes its timeline. */
+  /** The id of the increment. The cluster records it before the piece is written, and so recognizes its own timeline. */
   readonly mark: string
-  /** It has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
+  /** The increment has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
   readonly beganMs: number
   readonly endedMs: number
   /** See `Stamp`. */
   readonly stepMs?: number | undefined
-  /** Of all increments up to this one. */
+  /** The size of all increments up to this one. */
   readonly totalBytes: number
   readonly cursor: Cursor
 }
@@ -49,9 +49,9 @@ export interface TimelineEnd {
 }
 
 export interface Replayed {
-  /** The last one, with corrected times. */
+  /** The commit of the last replayed increment, with corrected times. */
   readonly commit: Commit
-  /** The timeline has no later one. */
+  /** Whether the timeline has no later increment. */
   readonly isNewest: boolean
 }
 
@@ -65,13 +65,13 @@ interface LostPiece {
 }
 
 export const timelinePrefix = 'timeline/'
-/** A piece ends with the part that fills it. */
+/** The target size of a piece. A piece can be larger, because it ends only after a whole part of the increment. */
 export const pieceBytes: number = 32 * 1024 * 1024
 const pieceBytesMax = 8 * pieceBytes
 const pieceFormat = 1
 const pieceForm = /^timeline\/(\d{12})$/
 const headShape: JsonShape = { format: 'number' }
-/** Each of them can be full. */
+/** How many pieces are read ahead at most. They are few, because each can be full. */
 const prefetchedMax = 4
 /** One frame of the encryption. It has the head of a piece, unless there are thousands of partitions. */
 const startBytes = 64 * 1024
@@ -82,12 +82,12 @@ const searchedPiecesMax = 1_000
 /** The log of increments. Errors of all methods: those of the store, `data-damaged`, `format-unsupported`. */
 export class Timeline {
   readonly url: string
-  /** The sizes of the pieces that it has written, by key. `ReadBack` takes them. */
+  /** The sizes of the pieces written through this object, by key. `ReadBack` reads and clears the map. */
   readonly writtenBytes: Map<string, number> = new Map()
   readonly #secret: Uint8Array | undefined
   readonly #store: ObjectStore
   readonly #objects: Objects
-  /** Reads little more than `startBytes` of each piece. */
+  /** A view of the store that downloads little more than `startBytes` of each piece. */
   readonly #starts: Objects
 
   constructor(store: ObjectStore, secret: Uint8Array | undefined) {
@@ -111,7 +111,10 @@ export class Timeline {
     this.writtenBytes.set(keyOf(head.number), storedBytesOf(bytes, this.#secret))
   }
 
-  /** `link` is that of the newest base. With `damage`, the last increment is lost, and the end is that of an earlier one. */
+  /**
+   * Finds the end of the timeline. `link` is that of the newest base. If `damage` is set, the last increment is lost, and the
+   * commit is that of an earlier one.
+   */
   async end(link: TimelineLink | undefined): Promise<TimelineEnd & { readonly damage?: string }> {
     const last = await this.#last(link)
     try {
@@ -149,7 +152,7 @@ export class Timeline {
     }
   }
 
-  /** Those around the way from a base to `atMs`, as far as they can show a wrong clock. Damaged pieces are left out. */
+  /** Returns the stamps from `wrongPiecesMax` pieces before a base to as many after `atMs`. Damaged pieces are left out. */
   async stamps(link: TimelineLink, atMs: number): Promise<readonly Stamp[]> {
     const numbers: number[] = []
     for await (const number of this.#numbersFrom(Math.max(1, link.first - wrongPiecesMax)))
@@ -168,7 +171,7 @@ export class Timeline {
     return stamps
   }
 
-  /** Adds the increments of a base that had ended by `atMs`. `shiftsMs` corrects the times of some, by their last piece. */
+  /** Replays the increments after a base that had ended by `atMs`. `shiftsMs` corrects their times, by their last piece. */
   async replay(
     link: TimelineLink,
     { atMs, shiftsMs }: { readonly atMs: number; readonly shiftsMs: ReadonlyMap<number, number> },
@@ -192,7 +195,7 @@ export class Timeline {
       replay.add(frames)
       reached = { number, commit }
       if (number >= link.exact) replay.reached(commit.endedMs)
-      // The next piece may be damaged.
+      // Stops here without reading the next piece, which may be damaged.
       if (number >= link.exact && commit.endedMs >= atMs) return { commit, isNewest: false }
     }
     if (reached === undefined || reached.number < link.exact)
@@ -240,7 +243,7 @@ export class Timeline {
       }
       const piece = shifted(read, shiftsMs.get(read.number) ?? 0)
       if (lost !== undefined) {
-        // It has no commit if its increment has failed, or has lost that too.
+        // A later piece of an incomplete increment is skipped, unless it commits that increment.
         if (piece.first !== piece.number && piece.commit === undefined) continue
         if (piece.first !== piece.number || piece.previous === 0 || piece.previous >= lost.number) break
         lost = undefined
@@ -252,7 +255,7 @@ export class Timeline {
     if (lost !== undefined) throw lost.error
   }
 
-  /** Most pieces are small, so it reads more of them ahead while they are. */
+  /** Yields the pieces in order. The smaller they are, the more of them are read ahead. */
   async *#readAhead(link: TimelineLink): AsyncGenerator<Piece | LostPiece, void, void> {
     const last = await this.#last(link)
     const reads: Promise<Piece | LostPiece>[] = []
