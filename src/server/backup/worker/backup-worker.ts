@@ -70,7 +70,7 @@ function send(message: SaveMessage): void {
 }
 
 process.on('message', (reply: SourceReply) => waiting.get(reply.stream)?.(reply))
-// The node ends this process after a failure, or by its own death.
+// The process never ends by itself: the node kills it after a failure, or closes the channel by dying.
 process.on('disconnect', () => process.exit(1))
 // A terminal sends these to the node and to this process, which must still save the last increment.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined)

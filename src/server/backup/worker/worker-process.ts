@@ -9,7 +9,7 @@ import { isQuorateError, messageOf, stackOf } from '../../../base/util/index.ts'
 import type { BackupEvent } from '../store/index.ts'
 import type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-messages.ts'
 
-/** The data passes through buffers. Yet V8 would keep doubling the young generation, to several times the live memory. */
+/** A small young generation suffices, because the data is in buffers. V8 would grow it to several times the live memory. */
 const semiSpaceMiBMax = 4
 
 export interface WorkerHost {
@@ -93,7 +93,7 @@ class SourceStreams {
     }
   }
 
-  /** It does not wait: a stream ends only after its current read. */
+  /** Closes all streams without waiting, because a stream ends only after its current read. */
   close(): void {
     this.#isClosed = true
     for (const number of this.#open.keys()) this.#end(number).catch(() => undefined)
