@@ -13,7 +13,7 @@ export const noShortages: Shortages = { redis: undefined, kafka: undefined, etcd
 export const memoryLevels = {
   /** V8 collects garbage before this level, so that the next ones count live data. */
   collected: 0.7,
-  /** A cache evicts down to this level when it has reached the next. */
+  /** A cache evicts down to this level when it has reached `redisRefused`. */
   evicted: 0.73,
   redisRefused: 0.75,
   producersThrottled: 0.85,
@@ -51,8 +51,8 @@ export function memoryShortages(share: number): Shortages {
 }
 
 /**
- * Like `memoryShortages`, while a collection shows whether the excess is garbage. Redis writes continue up to the next level,
- * unless the heap of V8 is the limit: it has no room for that.
+ * Like `memoryShortages`, while a running collection may still show the excess to be garbage. Redis writes then continue up to
+ * `producersThrottled`, unless the V8 heap itself is at its level: it has no room for that.
  */
 export function unconfirmedMemoryShortages(use: {
   readonly share: number
@@ -70,12 +70,12 @@ export function isMemoryExhausted(use: { readonly share: number; readonly heapSh
   return use.share >= 1 || use.heapShare >= exhaustedHeapShare
 }
 
-/** With the default budget, this is nine tenths of the machine. */
+/** Large work gives up at this share of the budget. With the default budget, that is nine tenths of the machine. */
 const overdrawnShare = 1.2
 /** Work that has taken less of the budget is not the cause of a shortage. */
 const blamedShareMin = 0.1
 
-/** Whether work should give up that began at `shareBefore`. Garbage alone stays below the level of collections. */
+/** Whether work that began at `shareBefore` should give up. Garbage alone cannot cause that, because V8 collects it earlier. */
 export function isWorkTooLarge(
   use: { readonly share: number; readonly heapShare: number },
   shareBefore: number,
@@ -121,7 +121,7 @@ export function keptBytes(reserveBytes: number): Readonly<Record<Protocol, numbe
   return { kafka, redis: others, etcd: others }
 }
 
-/** Small writes stay below it, so only the levels decide about them. */
+/** Keys may always take this much between two measurements, so that small writes are refused only by the levels. */
 const keyBurstBytesMin = 8 * mebibyte
 
 /** The disk space that writes of keys may take before a measurement sees them. More would leave none for their deletion. */
@@ -129,11 +129,11 @@ export function keyBurstBytes({ volumeFreeBytes, reserveBytes }: DiskSpace): num
   return Math.max(volumeFreeBytes - keptBytes(reserveBytes).etcd, keyBurstBytesMin)
 }
 
-/** Enough for a start. */
+/** The ballast is a file that reserves disk space, and shrinks when the disk is full. This much is enough for a start. */
 const ballastBytesMin = 64 * 1024
 /** Enough to write the changes that wait in memory, and then a deletion. */
 const ballastBytesMax = 32 * mebibyte
-/** A node that ends sooner, as in a test, need not write that much to a disk with ample space. */
+/** With ample space, the ballast is written only after this time, so that a short-lived node, as in a test, never writes it. */
 const ballastDelayMs = 60_000
 
 /** The size that the ballast should have, if it has `bytes` now. It grows only while producers would still be accepted. */
@@ -151,8 +151,8 @@ export function ballastBytes(
 }
 
 /**
- * The log grows by whole segments, and only a new snapshot lets it shrink. So the reserve has room for both, but it never takes
- * more than half of the capacity, which is what the node has plus what it may still write.
+ * Returns the disk space that producers may not use. The log grows by whole segments, and only a new snapshot lets it shrink, so
+ * the reserve has room for both. It is at most half of the capacity, which is what the node has plus what it may still write.
  */
 export function diskReserveBytes(sizes: {
   readonly capacityBytes: number
@@ -164,7 +164,7 @@ export function diskReserveBytes(sizes: {
   return Math.max(1, Math.floor(Math.min(forLog + snapshotBytes, capacityBytes / 2)))
 }
 
-/** A refusal goes before throttling. Among equals, the first counts. */
+/** Returns the strictest shortage of each protocol. A refusal goes before throttling, and among equals the first counts. */
 export function strictest(...all: readonly Shortages[]): Shortages {
   const of = (protocol: Protocol): Shortage | undefined => {
     const found = all.map((shortages) => shortages[protocol])

@@ -49,26 +49,26 @@ export interface MeasuredBudgetOptions {
   readonly logger: Logger
 }
 
-/** The other members store what this one accepts. */
+/** What the budget needs of the cluster. It matters because the other members store what this one accepts. */
 export interface BudgetCluster {
   readonly gossip: Pick<GossipMember, 'tell' | 'heard'>
   readonly self: NodeId
   quorums(): readonly Quorum[]
   /** The members that may hold Redis data. */
   redisMembers(): readonly NodeId[]
-  /** Returns the space of deleted data and of the log to the file system. */
+  /** Tells the node of its disk space, so that it can return that of deleted data and of the log to the file system. */
   diskMeasured: QuorateNode<unknown>['diskMeasured']
-  /** Says for which of its own resources this node refuses producers. Redis writes stop under every leader, or not at all. */
+  /** Reports the resources for whose lack this node refuses producers. Redis is left out: another leader would not help. */
   reportShort(resources: readonly Shortage['resource'][]): void
   /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
   readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
-  /** Says after each measurement how much of the own disk keys may take until the next one. */
+  /** Reports after each measurement how much of this node's disk keys may take until the next one. */
   readonly limitKeys?: ((bytes: number) => void) | undefined
 }
 
 export interface BudgetStatus {
   readonly memory: { readonly usedBytes: number; readonly bytesMax: number; readonly share: number }
-  /** Undefined if the disk does not tell. */
+  /** Undefined if the disk reports no free space figure. */
   readonly disk: DiskSpace | undefined
   readonly shortages: Shortages
 }
@@ -84,11 +84,11 @@ const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, dou
 const collectedRise = 0.1
 /** V8 frees buffers in the background, for up to so long after a collection. */
 const sweepMs = 200
-/** Shorter work holds nothing through a collection, and smaller work too little to matter. */
+/** Work counts as large from this duration and this share of the budget on. Less cannot distort what a collection measures. */
 const largeWork = { msMin: 100, shareMin: 0.02 }
-/** Another member tells only that it is short, and may see freed memory much later. So caches shrink slowly for it. */
+/** Eviction for another member's sake is slow: that member tells only that it is short, and may see freed memory much later. */
 const evictionForPeers = { share: 0.01, pauseMs: 2_000 }
-/** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
+/** A shortage is logged as over when it has been absent this long. Near its level, it comes and goes with each write. */
 const calmMs = 10_000
 /** The node hears of its disk at this interval, and when a shortage begins or ends. */
 const reportMs = 2_000
@@ -106,7 +106,7 @@ export class MeasuredBudget implements NodeBudget {
   #memoryMs = Number.NEGATIVE_INFINITY
   #disk: DiskSpace | undefined
   #ofMemory = noShortages
-  /** For the own disk, and for the other nodes. */
+  /** The shortages that the last `#check` has found: of this node's disk, and of the other nodes. */
   #ofCheck = noShortages
   #shortages = noShortages
   #announced = ''
@@ -120,7 +120,7 @@ export class MeasuredBudget implements NodeBudget {
   #nextPeerEvictionMs = 0
   /** Counts the ends of large work. A garbage collection that overlaps one has counted its memory as live. */
   #largeWorkCount = 0
-  /** The use has been below the level of garbage collections since the last one began. */
+  /** Whether the use has been below `memoryLevels.collected` since the last collection began. */
   #hasHadRoom = false
   /** Until then, the running collection may show that the excess was garbage. */
   #doubtEndMs = 0
@@ -152,7 +152,7 @@ export class MeasuredBudget implements NodeBudget {
 
   spare(): { readonly diskBytes: number | undefined; readonly memoryBytes: number } {
     const { memory, disk } = this.status()
-    // By the share, because the heap can be fuller than the budget.
+    // The spare memory is computed from the share, because the heap can be fuller than the budget.
     const memoryBytes = (memoryLevels.redisRefused - memory.share) * memory.bytesMax
     return {
       diskBytes: disk && disk.freeBytes - diskLevels.producersRefused * disk.reserveBytes,
@@ -235,7 +235,7 @@ export class MeasuredBudget implements NodeBudget {
 
   async #collect(startMs: number, garbageBytes = 0): Promise<void> {
     this.#nextCollection = { atMs: Number.POSITIVE_INFINITY, share: Number.POSITIVE_INFINITY }
-    // Only once after a time with room: data just below the level must not grow past it during each collection.
+    // Writes get the benefit of the doubt only once after a time with room, or data would grow during each collection.
     if (this.#hasHadRoom) this.#doubtEndMs = startMs + collection.doubtMsMax
     this.#hasHadRoom = false
     const largeWorkCount = this.#largeWorkCount
@@ -252,7 +252,7 @@ export class MeasuredBudget implements NodeBudget {
     if (largeWorkCount !== this.#largeWorkCount) this.#forgetCollection()
   }
 
-  /** Once for each collection: only that shows what the last eviction has freed, and what was garbage. */
+  /** Requests an eviction at most once for each collection: only that shows what the last eviction has freed. */
   #requestEviction(nowMs: number): void {
     const sweep = this.#sweep
     if (sweep !== undefined) sweep.share = Math.min(sweep.share, this.#memory.share)
@@ -272,7 +272,7 @@ export class MeasuredBudget implements NodeBudget {
     const ofDisk = refuseKeys === undefined ? { ...measured, etcd: undefined } : measured
     const live = new Map([...gossip.heard(gossipKey)].map(([id, text]) => [id, decodeRefusals(text)]))
     this.#reportDisk(cluster, ofDisk, live)
-    // Its memory is measured more often than this.
+    // Only the disk of this node counts here. Its memory is measured more often, in `#ofMemory`.
     live.set(self, ofDisk)
     this.#ofCheck = strictest(
       ownDiskShortages(ofDisk, live, cluster.redisMembers()),
@@ -299,14 +299,16 @@ export class MeasuredBudget implements NodeBudget {
     this.#evictionRequest = { share: evictionForPeers.share }
   }
 
-  /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */
+  /**
+   * Tells the node of its disk space. Otherwise the log could keep producers refused for ever, as only writes cause snapshots.
+   */
   #reportDisk(cluster: BudgetCluster, ofDisk: Shortages, peers: LiveNodes): void {
     const nowMs = this.#options.time.monotonicMs()
     const isShort = ofDisk.kafka?.isRefused === true
     const isTight = ofDisk.kafka !== undefined
     const freeBytes = this.#disk?.volumeFreeBytes ?? Number.POSITIVE_INFINITY
     const kept = keptBytes(this.#disk?.reserveBytes ?? 0)
-    // The refusal of keys is the last one. Nodes without keys announce it too.
+    // Keys are refused last, so that refusal means a full disk. Nodes without keys announce it too.
     const hasRoom = (id: NodeId): boolean => peers.get(id)?.etcd === undefined
     const peersWithRoom = [...peers.keys()].filter(hasRoom)
     const facts = [
@@ -350,8 +352,8 @@ export class MeasuredBudget implements NodeBudget {
 }
 
 /**
- * The size of log segments on this disk. The log always has up to two, and on a very small disk they alone would leave less than
- * the reserve. Four of each log fit into the reserve of any other disk.
+ * Returns the size of log segments for this disk. A log always has up to two, which on a very small disk would leave less than
+ * the reserve. So they shrink until four of each log fit into the reserve.
  */
 export function fittingSegmentBytes(
   wantedBytes: number,

@@ -6,7 +6,7 @@ import type { Protocol, Shortage } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import { noShortages, refused, type Shortages } from './budget-rules.ts'
 
-/** The shortages of the nodes that run, each of its own resources. */
+/** For each running node, the shortages of its own resources. */
 export type LiveNodes = ReadonlyMap<NodeId, Shortages>
 
 /** The voters of a group that stores the writes of this node. */
@@ -16,8 +16,8 @@ export interface Quorum {
 }
 
 /**
- * The writes that this node refuses for the sake of all. A node without memory would crash, so one is enough. A node with a full
- * disk only falls behind, so that counts when a majority needs it.
+ * Returns the writes that this node refuses for the sake of others. A node without memory would crash, so one such node is
+ * enough. A node with a full disk only falls behind, so it counts only when a majority needs it.
  */
 export function clusterShortages(live: LiveNodes, quorums: readonly Quorum[]): Shortages {
   const forDisk = (protocol: Protocol): Shortage | undefined =>
@@ -67,7 +67,7 @@ export function decodeRefusals(text: string): Shortages {
   return { redis: of('redis'), kafka: of('kafka'), etcd: of('etcd') }
 }
 
-/** A majority that is lost although all its live voters have space is no shortage. */
+/** Whether the group has a majority only with a voter whose disk is full. If all live voters have space, there is no shortage. */
 function needsShortVoter(live: LiveNodes, { protocol, voters }: Quorum): boolean {
   const running = voters.flatMap((id) => live.get(id) ?? [])
   const withSpace = running.filter((shortages) => !isRefusal(shortages[protocol], 'disk')).length

@@ -2,9 +2,9 @@ import type { DiskSpace } from './budget-rules.ts'
 
 export interface MemoryUse {
   readonly usedBytes: number
-  /** The fuller one of the budget and the V8 heap, from 0 to about 1. */
+  /** The used share of the budget or of the V8 heap, whichever is larger, from 0 to about 1. */
   readonly share: number
-  /** Of the V8 heap alone. */
+  /** The used share of the V8 heap alone. */
   readonly heapShare: number
 }
 
@@ -23,5 +23,5 @@ export interface MemoryGauge {
   stop(): void
 }
 
-/** Resolves with undefined if the disk does not tell. Its writes then report what is wrong. */
+/** Measures the disk. Resolves with undefined if that fails: the node's writes then report what is wrong. */
 export type DiskGauge = () => Promise<DiskSpace | undefined>
