@@ -15,7 +15,10 @@ const flags: Readonly<Record<Advertised['protocol'], string>> = {
   'Schema registry': '--listen-schema-registry-urls and --advertise-schema-registry-url',
 }
 
-/** `isNear`: the caller has reached the cluster on its own machine. The addresses of a node that is down are left out. */
+/**
+ * Returns findings about wrong addresses, and the addresses to try. Nodes that are down are left out. `isNear`: the caller has
+ * reached the cluster on its own machine.
+ */
 export function planAddresses(
   checkup: Checkup,
   isNear: boolean,

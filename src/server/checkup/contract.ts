@@ -11,7 +11,7 @@ export interface Checkup {
 }
 
 export interface CheckedNode {
-  /** Its id, until it has started. */
+  /** The name of the node, or its id until it has started. */
   readonly name: string
   readonly role: 'voter' | 'learner' | 'data'
   readonly host: string
@@ -23,11 +23,11 @@ export interface CheckedNode {
   readonly commit?: string | undefined
   readonly peerUrls?: readonly string[]
   readonly advertised: readonly Advertised[]
-  /** It is not among `advertised`. */
+  /** The Sentinel address, which is not among `advertised`. */
   readonly sentinel?: Advertised | undefined
-  /** `old`: it is still starting. */
+  /** `silent`: the node does not answer. `old`: it answers without facts, because it is still starting. */
   readonly facts: NodeFacts | 'silent' | 'old'
-  /** Undefined if it, or the responding voter, does not tell them. */
+  /** Undefined if this node, or the responding voter, does not report them. */
   readonly replicas?: readonly CheckedReplica[] | undefined
   /** How far its clock is ahead of that of the responding voter. The time of the call limits the precision. */
   readonly clock?: { readonly aheadMsMin: number; readonly aheadMsMax: number }
@@ -36,15 +36,15 @@ export interface CheckedNode {
 /** A replica of a Raft group, as it sees itself. */
 export interface CheckedReplica {
   readonly group: number
-  /** Of its process. */
+  /** The id of the process that holds the replica. */
   readonly id: string
-  /** Each process with the name of its node. */
+  /** The voters of the group: each a process id with the name of its node. */
   readonly voters: readonly { readonly id: string; readonly node: string }[]
   /** No change of the voters is under way. */
   readonly isSettled: boolean
-  /** It has just applied all that was committed, its disk and log allow it to vote, and its process serves clients. */
+  /** The replica has just applied all that was committed, its disk and log allow it to vote, and its process serves clients. */
   readonly isCurrent: boolean
-  /** Why its node hands over, or why a role process of that node cannot serve. Absent: it is well. */
+  /** Why the node gives up its leaderships, or why one of its role processes cannot serve. Absent: it is healthy. */
   readonly sickness?: string | undefined
 }
 
@@ -53,7 +53,7 @@ export interface Advertised {
   readonly host: string
   readonly port: number
   readonly isSecure: boolean
-  /** With `--processes`: the one that serves it. */
+  /** With `--processes`, the name of the process that serves this address. */
   readonly process?: string | undefined
 }
 
@@ -62,44 +62,44 @@ export interface NodeFacts {
   readonly wallMs: number
   /** Without Unix sockets and the listeners for metrics. */
   readonly listeners: readonly Listener[]
-  /** The files of this node, by their flags. */
+  /** When the certificates of this node expire, by their flags. */
   readonly certificates: readonly { readonly flag: string; readonly endMs: number }[]
   readonly heartbeatMs: number
   readonly electionMs: number
   /** 0: replies do not wait for the clocks. */
   readonly clockErrorMs: number
-  /** What it has logged about its flags. */
+  /** The warnings about its flags that the node has logged. */
   readonly notes: readonly string[]
   readonly problems: readonly string[]
   readonly alarms: readonly string[]
   readonly fileSystem: 'memory' | 'overlay' | 'other'
   readonly volume?: { readonly freeBytes: number; readonly totalBytes: number }
-  /** Within `--disk-budget`. Producers are refused when the free space falls to the reserve. */
+  /** The disk space within `--disk-budget`. Producers are refused when the free space falls to the reserve. */
   readonly budget?: { readonly freeBytes: number; readonly reserveBytes: number }
   /** `quotaBytes` 0: no quota. */
   readonly store: { readonly usedBytes: number; readonly quotaBytes: number }
   readonly schemas?: NodeFacts['store']
-  /** Only members of the core tell. */
+  /** The size and quota of the job queues. Only members of the core report them. */
   readonly jobs?: NodeFacts['store'] | undefined
-  /** Only with a schedule. Without a backup, `ageMs` is that of the schedule. `problem`: why the last save has failed. */
+  /** Only with --backup-url. Without a backup, `ageMs` counts from the first attempt. `problem`: why the last save failed. */
   readonly backup?: {
     readonly ageMs: number
     readonly hasBackup: boolean
-    /** The groups without which it goes on. */
+    /** How many offline groups the backup leaves out. */
     readonly offlineGroups?: number
     readonly problem?: string | undefined
   }
-  /** The durable writes to the log since the start. Those at place n took up to 2^n ms, and the last ones any time. */
+  /** A histogram of log syncs since the start. Bucket n counts those that took up to 2^n ms, and the last has no limit. */
   readonly syncCounts: readonly number[]
   /** The same for the last 30 to 60 seconds, or for as much longer as a hundred writes took. */
   readonly recentSyncCounts?: readonly number[]
-  /** Only while it has keys in an always-writable database. */
+  /** Only while the node has keys in an always-writable database. */
   readonly alwaysWritable?: { readonly isAcknowledgedAlone: boolean }
   /** Which inexact Redis commands its clients have used, and the risk. */
   readonly inexactUses: readonly string[]
   /** The lines of /readyz that fail, except that for learners. */
   readonly failedChecks?: readonly string[]
-  /** The nodes and role processes that run, and to which it cannot connect. */
+  /** The running nodes and role processes to which this node cannot connect. */
   readonly unreached?: readonly {
     readonly name: string
     readonly urls: readonly string[]
@@ -110,7 +110,7 @@ export interface NodeFacts {
   readonly restarts?: readonly ProcessRestarts[]
   /** Only while it refuses writes for lack of memory: the part of the budget that is in use. */
   readonly refusingMemoryShare?: number | undefined
-  /** How often it has reported one since its start. */
+  /** How many damaged files the node has reported since its start. */
   readonly damagedFiles?: number
   /** Why renewed TLS files are not in use. */
   readonly tlsProblem?: string | undefined
@@ -119,11 +119,11 @@ export interface NodeFacts {
   /** Why the last fetch of the identity provider's keys has failed. */
   readonly providerProblem?: string | undefined
   readonly failingWebhooks?: readonly { readonly name: string; readonly problem: string }[]
-  /** The oldest Kafka transactions that it coordinates. */
+  /** The oldest open Kafka transactions that the node coordinates. */
   readonly transactions?: readonly OpenTransaction[]
-  /** The topics that `restore-part` has begun. Only the leader of the core tells. */
+  /** The topics whose `restore-part` has begun but not ended. Only the leader of the core reports them. */
   readonly unfinishedRestores?: readonly string[]
-  /** Since the last request for /metrics, or its start. Only with --listen-metrics-urls. */
+  /** The time since the last request for /metrics, or since the start. Only with --listen-metrics-urls. */
   readonly unscrapedMs?: number | undefined
 }
 

@@ -4,7 +4,7 @@ export function isLoopback(host: string): boolean {
   return /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d+){3})$/i.test(host)
 }
 
-/** No other machine can reach the cluster, as far as its nodes tell. */
+/** Whether all nodes that report facts listen only on loopback addresses. */
 export function isOnLoopback({ nodes }: Checkup): boolean {
   return nodes.every(
     ({ facts }) => typeof facts === 'string' || facts.listeners.every(({ host }) => isLoopback(host)),

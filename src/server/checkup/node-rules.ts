@@ -9,9 +9,9 @@ const certificateDaysMin = 30
 const syncMsMax = 32
 /** Redis writes are refused when only this much of the disk reserve is free. */
 const redisReserveShare = 0.5
-/** The writes that may take longer: for good, and for a minute. */
+/** The share of log syncs that may exceed `syncMsMax`: since the start, and in the last minute. */
 const slowShareMax = { lasting: 0.01, recent: 0.1 }
-/** Fewer writes say nothing. */
+/** Fewer syncs than this are too small a sample. */
 export const syncCountMin = 100
 const freeShareMin = 0.1
 const quotaShareMax = 0.8

@@ -4,9 +4,9 @@ import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
 type Own = Omit<Finding, 'nodes'>
 
 const minuteMs = 60_000
-/** As for the alert QuorateProcessRestarts. */
+/** A restart is reported for this long, as by the alert QuorateProcessRestarts. */
 const restartShownMs = 60 * minuteMs
-/** The first is Kafka's default timeout. A stream engine can keep a transaction open for some minutes, between checkpoints. */
+/** `note` is Kafka's default timeout. A stream engine can keep a transaction open for some minutes, between checkpoints. */
 const transactionMsMax = { note: minuteMs, warning: 10 * minuteMs }
 /** Prometheus asks once a minute by default. */
 const unscrapedMsMax = 90_000

@@ -6,12 +6,12 @@ interface Quorum {
   readonly voters: CheckedReplica['voters']
   /** The voters that could form a majority now. */
   readonly current: CheckedReplica['voters']
-  /** Those of them that are sick. */
+  /** Those of the current voters that are degraded. */
   readonly sick: readonly { readonly node: string; readonly sickness: string }[]
   readonly isSettled: boolean
 }
 
-/** Why the node must keep running. Empty: it can stop. */
+/** Returns the reasons why the node must keep running. Empty: it can stop. */
 export function obstaclesToStop({ nodes }: Pick<Checkup, 'nodes'>, name: string): string[] {
   const untold = untoldNames(nodes)
   // A voter that does not tell its own replicas does not pass on those of the others.
@@ -34,7 +34,7 @@ export function verdictOnStop(name: string, obstacles: readonly string[]): strin
   return obstacles.map((obstacle) => `keep ${name} running: ${obstacle}`)
 }
 
-/** Other rules report groups that have too few voters, or no majority. */
+/** Notes groups that have exactly a majority left. Other rules report those with too few voters, or no majority. */
 export function* aboutStops({ nodes }: Checkup): Iterable<Finding> {
   if (untoldNames(nodes).length > 0) return
   const needed = quorumsOf(nodes)
@@ -66,7 +66,10 @@ function obstacleIn(quorum: Quorum, name: string): string | undefined {
   return `would lose the majority (${cause})`
 }
 
-/** If the majority needs a sick node already, a restart makes nothing worse, and may be the cure. */
+/**
+ * Returns an obstacle if the stop would make the majority depend on a degraded node. If it does already, a restart makes nothing
+ * worse, and may be the cure.
+ */
 function neededSick({ voters, current, sick }: Quorum, name: string): string | undefined {
   const well = current.filter(({ node }) => sick.every((other) => other.node !== node))
   const left = well.filter(({ node }) => node !== name)
@@ -75,7 +78,7 @@ function neededSick({ voters, current, sick }: Quorum, name: string): string | u
   return `would depend on a sick node (${[...causes].sort().join('; ')})`
 }
 
-/** One for each replica that knows its group best, because two of them can differ while the voters change. */
+/** Returns each group as seen by each current replica, or by all if none is current. Views differ while voters change. */
 function quorumsOf(nodes: Checkup['nodes']): Quorum[] {
   const byGroup = Map.groupBy(
     nodes.flatMap(({ replicas = [] }) => replicas),
