@@ -36,7 +36,7 @@ export function advertisedClientUrls(
   return { urls, notes: [note] }
 }
 
-/** The first of `addresses`. A wildcard is replaced by the host at which clients already reach this node, by `clientUrls`. */
+/** Returns the first address. A wildcard in it is replaced by a host from `clientUrls`, at which clients reach this node. */
 export function advertisedRedis(
   [first]: readonly Address[],
   clientUrls: readonly string[],
@@ -63,8 +63,8 @@ export function placeOf({ isSecure: _, ...place }: Address): string {
 }
 
 /**
- * Makes one listener of an address that is there with and without TLS, so that a switch to TLS needs no further port. It keeps
- * the other properties of the first, whose scheme the node tells its clients and uses itself.
+ * Merges an address that is listed with and without TLS into one listener, so that a switch to TLS needs no further port. The
+ * listener keeps the other properties of the first entry, whose scheme the node tells its clients and uses itself.
  */
 export function withSharedPorts<Place extends Address>(addresses: readonly Place[]): Place[] {
   return addresses.flatMap((address, at) => {

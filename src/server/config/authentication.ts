@@ -79,9 +79,9 @@ export function providerSettingsOf(values: FlagValues): ProviderSettings | undef
 }
 
 /**
- * Logins are checked with SCRAM verifiers and not with bcrypt, because Kafka clients need these. 16,384 iterations are the most
- * that Kafka's tools accept, and a login takes some milliseconds. Kafka clients refuse fewer than 4,096, and librdkafka more than
- * a million.
+ * Converts --bcrypt-cost to SCRAM iterations. Logins are checked with SCRAM verifiers and not with bcrypt, because Kafka clients
+ * need these. 16,384 iterations are the most that Kafka's tools accept, and a login takes some milliseconds. Kafka clients refuse
+ * fewer than 4,096, and librdkafka more than a million.
  */
 function iterationsOf(values: FlagValues): number {
   const cost = readWhole(values['bcrypt-cost'])

@@ -5,7 +5,7 @@ import { type FlagValues, invalid } from './flags.ts'
 
 export interface BackupConfig {
   readonly url: string
-  /** Between two increments, and between two bases. */
+  /** `periodMs` is the time between two increments, and `intervalMs` that between two bases. */
   readonly periodMs: number
   readonly intervalMs: number
   readonly retentionMs: number
@@ -15,7 +15,7 @@ export interface BackupConfig {
 const intervalMsMin = 1_000
 /** The nodes forget a backup that stays away for a minute. */
 const periodMsMax = 30_000
-/** The index of a prefix has room for them. */
+/** The index in the store has room for this many bases. */
 const retainedMax = 10_000
 
 /** Empty without --backup-url. Error: `flag-invalid`. */

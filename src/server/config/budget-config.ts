@@ -8,7 +8,7 @@ export interface BudgetConfig {
   readonly diskBudgetBytes: number
 }
 
-/** The caches and logs of a busy node without data need a good part of this. */
+/** The smallest budget. The caches and logs of a busy node without data need a good part of it. */
 export const budgetBytesMin: number = 128 * 1024 * 1024
 
 /** Error `flag-invalid`. */

@@ -50,7 +50,7 @@ const times: readonly string[] = [
 /** YAML 1.1, which etcd reads, has more words for true and false than flags have. */
 const truths: ReadonlyMap<string, string> = mapOf({ yes: 'true', on: 'true', no: 'false', off: 'false' })
 
-/** Merged maps can merge others, and an alias can name the map that it is in. */
+/** Limits the `<<` merges in a file. Merged maps can merge others, and an alias can name the map that it is in. */
 const mergesMax = 100
 
 const topLevelNames: readonly string[] = [
@@ -95,7 +95,7 @@ function textOf(bytes: Uint8Array, path: string): string {
 
 /** `path` is for messages. Errors: see `readConfigFile`. */
 export async function settingsIn(text: string, path: string): Promise<readonly Setting[]> {
-  // Few servers have such a file.
+  // The parser is loaded on demand, because few servers have such a file.
   const { isAlias, isMap, isSeq, LineCounter, parseDocument } = await import('yaml')
   const lineCounter = new LineCounter()
   // In this schema, all values are strings as they were written.
@@ -116,7 +116,7 @@ export async function settingsIn(text: string, path: string): Promise<readonly S
     throw new QuorateError('flag-invalid', `${placeOf(node as Node)}: no anchor comes before this alias`)
   }
   let mergeCount = 0
-  /** With those that `<<` merges. The first pair with a key counts, and those of the map itself come first. */
+  /** Returns the pairs of a map, with those that `<<` merges. The first pair with a key counts, and the map's own come first. */
   const pairsOf = (given: Node | null): Pair<Node, Node | null>[] => {
     const map = resolved(given)
     if (map === null || (!isMap(map) && textIn(map, document) === undefined)) return []

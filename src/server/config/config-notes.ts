@@ -34,7 +34,7 @@ export function notesOnPlainPeers(values: FlagValues, peerAddresses: readonly Ad
     })
 }
 
-/** The same authority for clients and members is common, and every client could act as a member. */
+/** Warns if clients and members have the same authority. That is common, and lets every client act as a member. */
 export function notesOnSharedAuthority(values: FlagValues): string[] {
   const file = values['peer-trusted-ca-file']
   const isLimited = values['peer-cert-allowed-cn'] !== '' || values['peer-cert-allowed-hostname'] !== ''

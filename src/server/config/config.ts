@@ -45,7 +45,7 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly metricsAddresses: readonly ClientAddress[]
   /** For HTTP clients: what the metrics addresses serve, and the JSON gateway. */
   readonly httpAddresses: readonly ClientAddress[]
-  /** For a read-only web console. */
+  /** The addresses of a read-only web console. */
   readonly webAddresses: readonly ClientAddress[]
   readonly schemaRegistry?: SchemaRegistryConfig | undefined
   /** Only with `--backup-url`. */
@@ -56,7 +56,7 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly supervised?: { readonly name: string; readonly directories: readonly string[] }
   /** Undefined if no address uses TLS. */
   readonly tls: TlsConfig | undefined
-  /** Between members. Undefined if this member has no certificate for that. */
+  /** TLS between members. Undefined if this member has no certificate for that. */
   readonly peerTls: TlsConfig | undefined
   readonly authentication: AuthenticationConfig
   readonly oidc: ProviderSettings | undefined
@@ -85,7 +85,7 @@ export type DirectoryConfig = Pick<
   'name' | 'dataDirectory' | 'initialCluster' | 'initialToken' | 'segmentBytesMax'
 >
 
-/** For a restore, which opens no port and so needs no certificate. Error `flag-invalid`. */
+/** Returns only what a restore needs, which opens no port and so needs no certificate. Error `flag-invalid`. */
 export function directoryConfigFromFlags(flags: FlagValues): DirectoryConfig {
   return directoryConfigOf(withDefaults(flags), false)
 }

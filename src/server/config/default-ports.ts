@@ -22,14 +22,17 @@ export function restrictsClients(values: FlagValues): boolean {
 }
 
 /**
- * Whether etcd's flags place the node. Several such members can run on one machine, and only the first gets the default ports.
- * For any other node, a taken port is an error: its clients would reach another server there.
+ * Whether etcd's flags set the node's ports. Several such members can run on one machine, and only the first gets the default
+ * ports. For any other node, a taken port is an error: its clients would reach another server there.
  */
 export function mayShareMachine({ given }: FlagValues): boolean {
   return given.has('listen-client-urls') || given.has('listen-peer-urls')
 }
 
-/** Another node on the machine may need port 26379 for Redis, and an operator who moves the Redis port expects no further one. */
+/**
+ * Whether the node is alone and has the default Redis port. Only then does it open Sentinel's port 26379: another node on the
+ * machine may need that for Redis, and an operator who moves the Redis port expects no further one.
+ */
 function isLoneRedis({ given }: FlagValues): boolean {
   return !(['listen-redis-urls', 'initial-cluster', 'join'] as const).some((name) => given.has(name))
 }

@@ -9,7 +9,7 @@ import { restrictsClients } from './default-ports.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 
 const usualPorts = { peer: 2380, client: 2379, kafka: 9092, redis: 6379, shards: 7379 }
-/** Below the ports that Linux gives to outgoing connections, and apart from those of `quorate cluster`. */
+/** The range of derived ports. It is below those that Linux gives to outgoing connections, and apart from `quorate cluster`. */
 const [portFirst, blockCount, blockSize] = [10_000, 1_000, 6]
 
 /**
@@ -70,7 +70,7 @@ function requireFlag(values: FlagValues, flag: FlagName, reason: string): void {
   if (!values.given.has(flag)) throw invalid(values, 'roles', `set --${flag}: ${reason}`)
 }
 
-/** Undefined if there is none. The check of its flag reports an invalid one. */
+/** Parses a URL. Undefined if it is missing or invalid, which the check of its flag reports. */
 function addressIn(url: string | undefined): Address | undefined {
   try {
     return url === undefined ? undefined : parseAddress(url)

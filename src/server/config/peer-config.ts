@@ -7,8 +7,8 @@ import { address, pairs, readUrl, urls } from './flag-readers.ts'
 import { type FlagValues, invalid } from './flags.ts'
 
 /**
- * The addresses of the peer listeners. An address with an http and an https URL is one listener for both. Its own URLs must
- * not name one of these addresses with the other scheme.
+ * The addresses of the peer listeners. An address with an http and an https URL is one listener for both. The member's `ownUrls`
+ * must not name one of these addresses with the other scheme.
  */
 export function peerListeners(values: FlagValues, ownUrls: readonly string[]): Address[] {
   const listeners = new Map<string, Address>()
@@ -30,7 +30,7 @@ export function peerListeners(values: FlagValues, ownUrls: readonly string[]): A
 
 /**
  * All members with their peer URLs. The URLs keep their spelling in --initial-cluster, because member ids are derived from it.
- * Without --initial-cluster this member is alone. With `mayJoin`, the list need not have it.
+ * Without --initial-cluster this member is alone. With `mayJoin`, the list need not have this member.
  */
 export function initialCluster(values: FlagValues, mayJoin: boolean): readonly InitialMember[] {
   const { name } = values
@@ -54,7 +54,7 @@ export function initialCluster(values: FlagValues, mayJoin: boolean): readonly I
     return members
   if (self === undefined)
     throw invalid(values, 'initial-cluster', `does not contain this member, "${name}" (--name)`)
-  // The default of etcd has this name, and that of Quorate the number.
+  // etcd's default URL has `localhost`, and Quorate's has 127.0.0.1.
   const comparable = (url: string): string => normalizeUrl(url).replace('//localhost:', '//127.0.0.1:')
   const listed = self.map(comparable)
   const announced = peerUrls.map(comparable)
@@ -72,7 +72,7 @@ export function ownPeerUrls(values: FlagValues): readonly string[] {
   return advertised.length > 0 ? advertised : urls(values, 'listen-peer-urls')
 }
 
-/** Refuses the flags for services that a data member lacks, so that no client waits for them. */
+/** Returns the addresses in --join. It refuses flags for services that a joined node lacks, so that no client waits for them. */
 export function joinedMembers(
   values: FlagValues,
   peerUrls: readonly string[],
@@ -80,7 +80,7 @@ export function joinedMembers(
 ): readonly Address[] {
   const addresses = urls(values, 'join').map(parseAddress)
   if (addresses.length === 0) return []
-  // Its id is not derived from its URLs, so a wildcard has no use, and the members could not respond to it.
+  // A joined node's id is not derived from its URLs, so a wildcard has no use, and the members could not connect to it.
   const wrong = peerUrls.find((url) => isWildcard(parseAddress(url)))
   if (wrong !== undefined) {
     const text = `the other members cannot connect to ${wrong}; set --initial-advertise-peer-urls`

@@ -17,7 +17,7 @@ import type { ProcessRole } from './process-flags.ts'
 import type { PlannedProcess, ProcessPlan } from './process-plan.ts'
 
 export const mainProcessName = 'main'
-/** In the data directory. It has a directory for each role process. */
+/** The folder in the data directory that has a directory for each role process. */
 export const processesFolder = 'processes'
 
 /** What all processes of a node get from their supervisor. */
@@ -34,7 +34,7 @@ export interface ProcessListener {
   readonly process: string
   readonly flag: FlagName
   readonly address: Address
-  /** The start fails if it is in use. */
+  /** Whether the start fails if the address is in use. */
   readonly isRequired: boolean
 }
 
@@ -111,7 +111,7 @@ export function describeListener({ process, flag }: ProcessListener): string {
   return `--${flag} in the process ${process}`
 }
 
-/** What only the main process does. */
+/** Overrides that switch off, in a role process, what only the main process does. */
 const ofMainProcess = {
   clientAddresses: [],
   advertisedClientUrls: [],
@@ -150,12 +150,12 @@ function commonOf({ config, plan, secret }: NodeProcesses, name: string): Server
   }
 }
 
-/** Undefined: the role stays in the main process. */
+/** Returns the first process of a role that is not retired, or undefined if the role stays in the main process. */
 function firstOf({ processes }: ProcessPlan, role: ProcessRole): PlannedProcess | undefined {
   return processes.find((process) => process.role === role && !process.isRetired)
 }
 
-/** Always-writable data lives in the log of the main process, so its port must stay there. */
+/** Whether a Redis process gets the Redis port. Always-writable data is in the log of the main process, which then keeps it. */
 export function givesRedisPort({ config, plan, isRedisConsistent }: NodeProcesses): boolean {
   if (firstOf(plan, 'redis') === undefined) return false
   return config.redisMode === 'consistent' || (isRedisConsistent ?? choosingFlagOf(config) === undefined)
@@ -180,7 +180,7 @@ function redisClusterOf(
   }
 }
 
-/** Port 0 stands for a free one, and stays. */
+/** Returns the address with the port of the process `number`. Port 0 stands for a free one, and stays. */
 function shifted<Place extends Address>({ portStep }: ProcessPlan, number: number, address: Place): Place {
   return address.port === 0 ? address : { ...address, port: address.port + portStep * number }
 }
@@ -204,7 +204,7 @@ function listenersOf(config: ServerConfig): ProcessListener[] {
   ]
 }
 
-/** The URLs of one flag can share a port, with and without TLS. */
+/** Whether two listeners need the same port. The URLs of one flag do not collide: they share it, with and without TLS. */
 function collide(one: ProcessListener, other: ProcessListener): boolean {
   if (one.address.port !== other.address.port || (one.process === other.process && one.flag === other.flag))
     return false

@@ -12,7 +12,7 @@ export interface ProcessFlags {
   readonly portStep: number
 }
 
-/** Of one role. Each process connects to all others of the cluster, and a peer port takes 256 connections. */
+/** The most processes of one role. Each connects to all others of the cluster, and a peer port takes 256 connections. */
 export const processCountMax = 8
 
 /** Undefined without `--processes`. Error `flag-invalid`. */

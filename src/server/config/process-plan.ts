@@ -10,9 +10,9 @@ export interface PlannedProcess {
   /** Such as `kafka-1`. It is also the name of its directory. */
   readonly name: string
   readonly role: ProcessRole
-  /** Its ports follow from it. It depends only on the name, so that no other process gets them. */
+  /** The process's ports are derived from this number. It depends only on the name, so that no other process gets them. */
   readonly number: number
-  /** It has data but is not wanted. It runs until its replicas have moved away. */
+  /** The process has data but is not wanted. It runs until its replicas have moved away. */
   readonly isRetired: boolean
 }
 
@@ -64,7 +64,7 @@ function processesOf(role: ProcessRole): Pick<PlannedProcess, 'name' | 'number'>
   }))
 }
 
-/** It never falls below what the directory has, so that a smaller machine moves no data. */
+/** Returns the count for `auto`. It is never below what the directory has, so that a smaller machine moves no data. */
 function automaticCount(config: ServerConfig, role: ProcessRole, { cores, stored }: MachineFacts): number {
   if (!hasRole(config, role)) return 0
   const storedCount = 1 + processesOf(role).findLastIndex(({ name }) => stored.includes(name))

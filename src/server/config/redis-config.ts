@@ -72,7 +72,7 @@ export function sentinelConfigOf(
     : { port, name, needsLogin, followerRole }
 }
 
-/** `ownHost` replaces a wildcard in the advertised address. */
+/** Reads the listen flag and the advertise flag of one port. `ownHost` replaces a wildcard in the advertised address. */
 function portOf(
   values: FlagValues,
   listen: FlagName,
@@ -132,7 +132,7 @@ function redisCopies(values: FlagValues): RedisCopies {
 
 function clockErrorMs(values: FlagValues): number {
   const ms = duration(values, 'clock-error')
-  // A forwarded write must get its response in time.
+  // Replies wait this long, and a forwarded write must still get its response in time.
   if (ms > 1_000) throw invalid(values, 'clock-error', `must be at most 1s, not "${values['clock-error']}"`)
   return ms
 }

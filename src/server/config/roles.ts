@@ -3,7 +3,7 @@ import { type NodeRole, nodeRoles } from '../../cluster/nodes/index.ts'
 import type { NodeConfig } from '../wiring/index.ts'
 import { type FlagValues, invalid, listOf } from './flags.ts'
 
-/** So that it fits into the messages between members. */
+/** The longest name of a zone or host. It must fit into the messages between members. */
 const domainBytesMax = 64
 const tokenLengthMin = 16
 const tokenLengthMax = 1_000

@@ -9,7 +9,7 @@ import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 export interface SchemaRegistryConfig {
   readonly addresses: readonly Address[]
   readonly advertised: Address | undefined
-  /** The start fails if one of the addresses is in use. */
+  /** Whether the start fails if one of the addresses is in use. */
   readonly isRequired: boolean
 }
 
@@ -34,7 +34,7 @@ export function schemaRegistryAddresses(values: FlagValues): Address[] {
   return addressesIn(values, listen)
 }
 
-/** As in Confluent's `listeners`, or only `host:port`. Without a host, all addresses of the machine. */
+/** Reads addresses as in Confluent's `listeners`, or only `host:port`. No host means all addresses of the machine. */
 function addressesIn(values: FlagValues, name: FlagName): Address[] {
   return listOf(values, name).map((text) => {
     const [, scheme = 'http', host, port] =

@@ -17,9 +17,9 @@ interface PairFiles {
 
 /** How the server uses TLS, for its clients or for the other members. */
 export interface TlsConfig {
-  /** Members are also clients of each other: they verify each other, and the IP address of who connects. */
+  /** Whether this is the TLS between members. They verify each other both ways, and the IP address of who connects. */
   readonly isForMembers: boolean
-  /** Undefined: the server creates its certificate. */
+  /** The server's certificate and key. Undefined: the server creates a self-signed certificate. */
   readonly files: PairFiles | undefined
   /** The certificate for outgoing connections. Undefined: the same certificate. */
   readonly clientFiles: PairFiles | undefined
@@ -51,8 +51,8 @@ type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 type Places = Readonly<Partial<Record<FlagName, readonly Address[]>>>
 
 /**
- * Reads the flags for TLS with clients. Undefined: no listener uses it. Error `flag-invalid`, also for flags that do not matter
- * then. `advertised` has the URLs that clients get.
+ * Reads the flags for TLS with clients, or returns undefined if no listener uses TLS. `advertised` has the URLs that clients get.
+ * Error `flag-invalid`, even if TLS is not used.
  */
 export function tlsConfigOf(
   values: FlagValues,
