@@ -17,8 +17,8 @@ export interface GroupMove {
 }
 
 /**
- * Lets a group without members continue at another place of a topic, in all partitions. Errors: `invalid-argument` if it has
- * members or does not exist, and those of the access rules.
+ * Moves the offsets of a group without members, in all partitions of a topic. Errors: `invalid-argument` if the group has members
+ * or does not exist, and those of the access rules.
  */
 export async function moveGroup(client: KafkaClient, { group, topic, to }: GroupMove): Promise<void> {
   if (!/^(start|end|\d{1,15})$/.test(to))

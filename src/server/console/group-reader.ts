@@ -116,7 +116,7 @@ export async function readGroup(client: KafkaClient, name: string): Promise<Grou
   return { group }
 }
 
-/** Of a group of any kind, with fewer requests than its description takes. */
+/** Returns the offsets of a group of any kind, with fewer requests than describing it takes. */
 export async function readProgress(client: KafkaClient, name: string): Promise<readonly Progress[]> {
   const committed = await committedOffsets(client, name)
   const shared = committed.length > 0 ? undefined : await describeShareGroup(client, name)
@@ -143,7 +143,7 @@ export function lagsOf(
   return topics.filter(({ name }) => names.has(name)).map(lagIn)
 }
 
-/** Records that retention has deleted do not count. */
+/** Returns the lag in one partition. Records that retention has deleted do not count. */
 function lagOf({ offset, shared }: Progress, offsets: Offsets | undefined): number | undefined {
   if (shared !== undefined) return shared.lag
   return offsets && Math.max(offsets.end - Math.max(offset, offsets.start), 0)

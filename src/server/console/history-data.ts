@@ -4,12 +4,12 @@ export interface HistoryReport {
     readonly name: string
     /** Absent if the node does not respond. */
     readonly history?: NodeHistory
-    /** The time since it has responded. */
+    /** The time since the node last responded. */
     readonly ageMs: number
   }[]
 }
 
-/** What a node has measured since its start, or in the last hour. It counts in time before now, so no clocks need to agree. */
+/** What a node has measured in the last hour, or since its start. Times are relative to now, so no clocks need to agree. */
 export interface NodeHistory {
   /** Later versions may add measures. */
   readonly measures: readonly Measure[]
@@ -20,7 +20,7 @@ export interface NodeHistory {
 /** What has happened during a sample. */
 export type Counter =
   | 'etcdCalls'
-  /** Those that the node has committed as the leader of group 0. */
+  /** The log entries that the node has committed as the leader of group 0. */
   | 'entries'
   | 'diskWrites'
   | 'diskWriteMs'

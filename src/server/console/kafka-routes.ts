@@ -42,9 +42,9 @@ type Route = (
 
 const recordsDefault = 50
 const recordsMax = 1_000
-/** Each holds records in memory. */
+/** Limits the concurrent scans, because each holds records in memory. */
 const scansMax = 8
-/** Each has connections to the brokers, which other clients need too. */
+/** Limits the concurrent requests, because each has connections to the brokers, which other clients need too. */
 const requestsMax = 64
 
 const requestCounts = new WeakMap<TopicSource, number>()
@@ -124,7 +124,7 @@ export async function askKafka(
   }
 }
 
-/** The page asks again by itself, so nothing is retried. */
+/** Makes a route that reads the schema registry. It retries nothing, because the page asks again by itself. */
 function registryRoute(
   work: (registry: RegistryRequests, query: URLSearchParams) => Promise<unknown>,
 ): Route {

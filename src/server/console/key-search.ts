@@ -9,7 +9,7 @@ export interface KeySearch {
   readonly text: string
   /** The `next` of the step before, or empty. */
   readonly from: Uint8Array
-  /** Whose permissions say where to look, if the visitor may not read all keys. */
+  /** The user whose roles give the ranges to search, if the visitor may not read all keys. */
   readonly user: string | undefined
 }
 
@@ -38,7 +38,7 @@ export async function searchKeys(calls: Calls, search: KeySearch): Promise<KeyMa
   }
 }
 
-/** The ranges may overlap. */
+/** Searches the ranges in key order, each key once even if they overlap. */
 async function searchRanges(
   calls: Calls,
   ranges: readonly KeyRange[],

@@ -5,7 +5,7 @@ import type { Level, LevelEntry } from './page-data.ts'
 
 export interface LevelQuestion {
   readonly prefix: Uint8Array
-  /** The first key of the console; empty: that of the level. */
+  /** The first key of the page. Empty: the first key of the level. */
   readonly from: Uint8Array
   readonly limit: number
   /** As in `folderOf`. */
@@ -29,7 +29,7 @@ export async function readLevel(
 ): Promise<Level> {
   const range: ReadRange = (key, end, changes) => calls.range(localRange(key, end, changes))
   const end = prefixEnd(prefix)
-  // For a folder, the first key in it.
+  // The entries of the level. A folder comes with its first key, and is counted at the end.
   const found: (LevelEntry | { readonly folder: Uint8Array; readonly firstKey: Uint8Array })[] = []
   const finish = async (next?: Uint8Array): Promise<Level> => {
     const entries = await Promise.all(

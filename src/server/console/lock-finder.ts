@@ -14,16 +14,16 @@ export interface LeaseSource {
   yieldTurn(): Promise<void>
 }
 
-/** Leases that are looked at. Their order is that of their grants, so a lock that hangs is found before newer ones. */
+/** How many leases are searched. They are in the order of their grants, so a lock that hangs is found before newer ones. */
 const leasesMax = 50_000
 /** The search gives way to other work after this time. */
 const turnMs = 2
 /** A lease with more keys is read only once in this time: reading its keys again and again would delay other work. */
 const keysMax = 2_000
 const crowdedMs = 10_000
-/** It takes at most this part of the time, however often somebody asks. */
+/** The search takes at most this share of the time, however often somebody asks. */
 const busyShareMax = 0.05
-/** Locks of one response, and locks that are read for it. The user may not be allowed to see some. */
+/** The most locks in one response, and the most that are read for it. The user may not be allowed to see some. */
 const locksMax = 200
 const readsMax = 1_000
 const readsAtOnce = 8
@@ -39,14 +39,14 @@ interface Names {
 }
 
 /**
- * Finds locks by the form of their keys: NAME/LEASE, with the lease in hexadecimal. So it only looks at keys with a lease, and
- * not at all keys. Its finds are read with the permissions of the visitor.
+ * Finds locks by the form of their keys: NAME/LEASE, with the lease in hexadecimal. So it looks only at keys with a lease. The
+ * locks that it finds are then read with the permissions of the visitor.
  */
 export class LockFinder {
   readonly #leases: LeaseSource
   #found: Promise<Names> | undefined
   #usableUntilMs = 0
-  /** The names in leases with more than `keysMax` keys. */
+  /** The cached lock names of the leases with more than `keysMax` keys. */
   #crowded: ReadonlyMap<bigint, readonly Uint8Array[]> = new Map()
   #crowdedUntilMs = 0
 
@@ -70,7 +70,7 @@ export class LockFinder {
     return { locks: await this.#withTimes(locks), isComplete: found.isComplete && readCount >= wanted.length }
   }
 
-  /** All pages share what was found, for longer if the search took longer. */
+  /** Returns the names of all locks. All requests share the result of one search, for longer if the search took longer. */
   #names(): Promise<Names> {
     const nowMs = this.#leases.monotonicMs()
     if (this.#found === undefined || nowMs >= this.#usableUntilMs) {
@@ -113,7 +113,7 @@ export class LockFinder {
   async #withTimes(locks: readonly ReportedLock[]): Promise<readonly ReportedLock[]> {
     const leases = new Set(locks.flatMap(({ contenders }) => contenders.map(({ lease }) => lease)))
     leases.delete('0')
-    // The owners come first in each lock, but there may be too many who wait.
+    // The leases of contenders beyond the limit of one RPC get no remaining time.
     const asked = [...leases].slice(0, leasesPerRpcMax)
     if (asked.length === 0) return locks
     const left = await this.#leases
@@ -135,7 +135,7 @@ export function lockNameOf(key: Uint8Array, lease: bigint): Uint8Array | undefin
   return at > 0 && ending.equals(key.subarray(at)) ? key.subarray(0, at) : undefined
 }
 
-/** Undefined: the user may not read it, or it has just ended. */
+/** Reads the contenders of a lock. Undefined: the user may not read it, or it has just ended. */
 async function readLock(calls: VisitorCalls, name: Uint8Array): Promise<ReportedLock | undefined> {
   // "0" follows "/".
   const [first, end] = ['/', '0'].map((text) => Buffer.concat([name, Buffer.from(text)])) as [Buffer, Buffer]

@@ -67,7 +67,7 @@ export interface KeyRange {
 
 export type RangeQuestion = Parameters<typeof encodeRangeRequest>[0]
 
-/** A range over these keys. The console also works without a leader, so it shows what this member knows. */
+/** Returns a serializable, keys-only request for the range. So the console also works without a leader. */
 export function localRange(
   key: Uint8Array,
   rangeEnd: Uint8Array,
@@ -98,7 +98,7 @@ export class VisitorCalls {
   readonly #metadata: ReadonlyMap<string, string>
   readonly #guard: WriteGuard | undefined
 
-  /** `token`: of the user, if there is one. `guard`: of a request that writes. */
+  /** `token` is that of the user, if there is one. `guard` is given for a request that writes. */
   constructor(calls: Calls, socket: Socket, token: string | undefined, guard?: WriteGuard) {
     this.#guard = guard
     this.#calls = calls

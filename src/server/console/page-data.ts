@@ -6,7 +6,7 @@ export interface ClusterReport {
   /** The member that responds. */
   readonly memberId: string
   readonly members: readonly ReportedMember[]
-  /** Of all nodes, also data nodes. With access control, absent until the visitor has logged in. */
+  /** The builds of all nodes, including data nodes. With access control, absent until the visitor has logged in. */
   readonly builds?: readonly ReportedBuild[]
   /** Absent unless the replicas are placed on subsets of the nodes. */
   readonly groups?: { readonly leaderless: number; readonly underReplicated: number }
@@ -16,7 +16,7 @@ export interface ClusterReport {
 
 /** The version and commit that a node has last told by gossip. Each is undefined if it is unknown. */
 export interface ReportedBuild {
-  /** Its id, if it has never started. */
+  /** The name of the node, or its id if it has never started. */
   readonly name: string
   readonly role: 'voter' | 'learner' | 'data'
   readonly isUp: boolean
@@ -33,7 +33,7 @@ export interface ReportedMember {
   readonly isLearner: boolean
   /** Absent if the member did not respond. */
   readonly report?: MemberReport
-  /** Why there is no report. `old`: the version of the member has none. */
+  /** Why there is no report. */
   readonly silence?: 'unreachable' | 'starting'
 }
 
@@ -55,7 +55,7 @@ export interface MemberReport {
   readonly watchers: number
   /** `quota` 0: no quota. */
   readonly store: { readonly used: number; readonly total: number; readonly quota: number }
-  /** Of the file system with the data directory. Absent for a member in memory. */
+  /** The space of the file system with the data directory. Absent for a member in memory. */
   readonly disk?: { readonly free: number; readonly total: number }
   /** Durable writes of the log since the start, and the time that they took together. */
   readonly logWrites: { readonly count: number; readonly sumMs: number }
@@ -66,7 +66,7 @@ export interface MemberReport {
   /** For the operator, as in `group.problems` of /status. */
   readonly problems: readonly string[]
   readonly alarms: readonly ('noSpace' | 'corrupt')[]
-  /** Only with a schedule. `ageSeconds` is absent before its first backup. */
+  /** Only with a continuous backup. `ageSeconds` is absent before the first base. */
   readonly backup?: { readonly ageSeconds?: number; readonly isOverdue: boolean; readonly isFailing: boolean }
 }
 
@@ -74,7 +74,7 @@ export interface MemberReport {
 export interface ReplicasReport {
   /** False: every member holds every group. */
   readonly isActive: boolean
-  /** False while placement is active: sizes, progress and waiting moves are unknown. */
+  /** If this is false while placement is active, sizes, progress and waiting moves are unknown. */
   readonly isMeasured: boolean
   readonly settings: { readonly isPaused: boolean }
   readonly nodes: readonly ReportedNode[]
@@ -105,7 +105,7 @@ export interface ReportedReplicaGroup {
   readonly voters: readonly string[]
   /** Empty: none. */
   readonly leader: string
-  /** The replicas that it should have, and those that run. */
+  /** How many replicas the group should have, and how many run. */
   readonly copies: number
   readonly liveCopies: number
   readonly bytes: number
@@ -119,7 +119,7 @@ export interface ReportedMove {
   readonly isRunning: boolean
   readonly bytes: number
   readonly copiedBytes: number
-  /** Why it waits. Empty if it does not. */
+  /** Why the move waits. Empty if it does not. */
   readonly obstacle: string
 }
 
@@ -138,7 +138,7 @@ export interface Level {
 /** The response of /page/keys/search: one step of a search. Keys are base64. */
 export interface KeyMatches {
   readonly keys: readonly string[]
-  /** Keys that it has looked at. */
+  /** How many keys this step has looked at. */
   readonly scanned: number
   /** Where the next step begins. Absent after the last one. */
   readonly next?: string
@@ -158,18 +158,18 @@ export interface ReportedLock {
   /** base64 */
   readonly name: string
   readonly count: number
-  /** The first of them, in their order. */
+  /** The first contenders, in the order of their creation. */
   readonly contenders: readonly ReportedContender[]
 }
 
 export interface ReportedContender {
-  /** base64, as the value, of which this is the beginning. */
+  /** `key` and `value` are base64. A long value is cut. */
   readonly key: string
   readonly value: string
-  /** As text, because it has 64 bits and a sign; "0": none. */
+  /** The lease id as text, because it has 64 bits and a sign. "0": none. */
   readonly lease: string
-  /** Also its fencing token. */
+  /** This is also the contender's fencing token. */
   readonly createRevision: number
-  /** Absent while no leader knows it. */
+  /** The time left on the lease. Absent while no leader knows it. */
   readonly secondsLeft?: number
 }

@@ -12,7 +12,7 @@ const files: ReadonlyMap<string, { readonly name: string; readonly type: string 
   ['/page/main.js', { name: 'main.js', type: 'text/javascript; charset=utf-8' }],
   ['/page/main.css', { name: 'main.css', type: 'text/css; charset=utf-8' }],
   ['/page/icon.svg', { name: 'icon.svg', type: 'image/svg+xml' }],
-  // The names beside this page are those of its files, because it also works without a server.
+  // The playground page names its files by relative paths, because it also works without a server.
   ['/patterns', { name: 'patterns.html', type: 'text/html; charset=utf-8' }],
   ['/patterns.js', { name: 'patterns.js', type: 'text/javascript; charset=utf-8' }],
   ['/patterns.css', { name: 'patterns.css', type: 'text/css; charset=utf-8' }],

@@ -72,7 +72,7 @@ const contentSecurityPolicy = [
   "trusted-types 'none'",
 ].join('; ')
 
-/** The cluster in the browser has the checksums of the server, which are WebAssembly. It loads no data. */
+/** The policy of the playground. Its simulated cluster computes checksums in WebAssembly, and loads no data. */
 const patternsSecurityPolicy = contentSecurityPolicy
   .replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'")
   .replace("connect-src 'self'", "connect-src 'none'")
@@ -198,7 +198,7 @@ async function serve(
   } else sendText(response, 404, 'not found')
 }
 
-/** Whether the members work is for everybody, as at /health and /metrics. Their addresses and builds are for users. */
+/** Returns the report without addresses and builds, which need a login. Health is public, as at /health and /metrics. */
 function publicPartOf({ builds: _, ...cluster }: ClusterReport): ClusterReport {
   const members = cluster.members.map((member) => ({ ...member, peerUrls: [], clientUrls: [] }))
   return { ...cluster, members }

@@ -8,9 +8,9 @@ import {
   type TopicPartition,
 } from '../../kafka/client/index.ts'
 
-/** A request of the browser waits for up to three such reads in a row, and for ten seconds. */
+/** The time limit of one read. A request makes up to three in a row, and the browser waits for ten seconds. */
 const waitMsMax = 3_000
-/** Further partitions have no offsets, so that no page keeps the server busy. */
+/** Offsets are read for only this many partitions, so that no page keeps the server busy. */
 const partitionsMax = 2_000
 
 export interface Offsets {

@@ -3,7 +3,7 @@ import { QuorateError } from '../../base/util/index.ts'
 import type { ListQuestion } from './group-reader.ts'
 import { searchedLengthMax } from './text-pattern.ts'
 
-/** On one page of a list. */
+/** The most names on one page of a list. */
 export const namesMax = 200
 
 export function searchedText(query: URLSearchParams, name: string): string {

@@ -12,7 +12,7 @@ export interface Seen {
   readonly match: ReportedRecord | undefined
 }
 
-/** The batches of a partition from an offset on, each with the offset behind it. An empty one ends each response. */
+/** Yields the batches of a partition from an offset on, each with the offset after it. An empty batch ends each response. */
 export type ReadBatches = (
   offset: number,
 ) => AsyncIterable<{ readonly records: readonly ReceivedRecord[]; readonly next: number }>
@@ -22,7 +22,7 @@ export interface LaneOptions {
   readonly matches: (record: ReceivedRecord) => boolean
   /** Undefined: records stay as they are stored. */
   readonly schemas?: RecordSchemas | undefined
-  /** Offsets of the first window. */
+  /** How many offsets the first window covers. */
   readonly span: number
   /** What a lane holds in memory, unless its only record is larger. */
   readonly keptBytesMax: number
@@ -31,28 +31,28 @@ export interface LaneOptions {
 /** A window grows until it has about this many bytes. It is too large at four times as many. */
 const windowBytes = 512 * 1024
 const growth = 4
-/** Aborted transactions fill responses, but have no records. */
+/** Limits the fetch responses for one window. Aborted transactions fill responses, but have no records. */
 const responsesMax = 16
 const seenBytes = 64
-/** A short record can take long to decode. */
+/** Limits the time for decoding one window, because even a short record can take long. */
 const decodingMsMax = 500
 
 /**
- * The way through one partition, in either direction. Kafka reads only forward, so a lane reads *windows* of offsets. Sizes of
- * records and gaps of compaction are not known before, so each window is sized by the one before.
+ * A cursor through one partition, in either direction. Kafka reads only forward, so a lane reads *windows* of offsets. Record
+ * sizes and compaction gaps are not known in advance, so each window is sized by the one before.
  */
 export class Lane {
   readonly #read: ReadBatches
   readonly #options: LaneOptions
-  /** Where the way ends. */
+  /** The offset at which the lane ends: the partition's start if it goes backward, else its end. */
   readonly #bound: number
   /** The far edge of the last window. */
   #edge: number
   #span: number
-  /** The next record is the last one. */
+  /** The records of the window in reverse order, so that `pop` takes the next one. */
   #queue: Seen[] = []
 
-  /** `place`: as the getter says. It may lie outside of the partition. */
+  /** `place` is where the lane begins, in the sense of the getter. It may lie outside of the partition. */
   constructor(read: ReadBatches, { start, end }: Offsets, place: number, options: LaneOptions) {
     this.#read = read
     this.#options = options
@@ -65,13 +65,13 @@ export class Lane {
     return this.#queue.at(-1)
   }
 
-  /** The border between what was taken and the rest: forward the next offset, backward the one behind it. */
+  /** The border between what was taken and the rest: the offset of the next record, or that plus one when going backward. */
   get place(): number {
     const { head } = this
     return head === undefined ? this.#edge : head.offset + Number(this.#options.isBackward)
   }
 
-  /** Offsets that were not taken yet. */
+  /** How many offsets were not taken yet. */
   get left(): number {
     return Math.abs(this.#bound - this.place)
   }
@@ -80,14 +80,14 @@ export class Lane {
     this.#queue.pop()
   }
 
-  /** Reads a window, if `head` is undefined and something is `left`. It may find no record, and must then be called again. */
+  /** Reads the next window. Call it while `head` is undefined and something is `left`: a window can be empty. */
   async fill(): Promise<void> {
     const { isBackward } = this.#options
     const span = Math.min(this.#span, this.left)
     const [from, to] = isBackward ? [this.#edge - span, this.#edge] : [this.#edge, this.#edge + span]
     const { seen, reached, load } = await this.#readWindow(from, to)
     if (isBackward && reached < to) {
-      // The newest records of the window are missing, and they come first.
+      // The window was cut short and lacks its newest records, which must come first. A smaller one is tried next.
       this.#span = Math.ceil(span / growth)
       return
     }

@@ -34,7 +34,7 @@ export function sizeOf({ key, value, headers }: ReceivedRecord): number {
   return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), own)
 }
 
-/** The bytes of `reported(record)` at most, roughly. */
+/** Returns a rough upper bound for the size of `reported(record)`. */
 export function reportedBytes(record: ReceivedRecord): number {
   return Math.min(sizeOf(record) + headerBytesMin * record.headers.length, 3 * partBytesMax)
 }

@@ -12,7 +12,7 @@ import { mergedPartitionsMax, type ReportedRecord, type ScanReport } from './top
 
 export interface ScanQuestion {
   readonly topic: string
-  /** These partitions, as far as the topic has them. */
+  /** The scan covers `count` partitions from `first` on, as far as the topic has them. */
   readonly first: number
   readonly count: number
   readonly isBackward: boolean
@@ -31,7 +31,7 @@ export interface ScanQuestion {
 /** A step ends after this much work. The time counts from when each partition has its first window. */
 const stepMs = 1_000
 const stepBytesMax = 16 * 1024 * 1024
-/** A step ends then, even if it has not reached a record. */
+/** A step ends after this time, even if it has not reached a record. */
 const stepMsMax = 6_000
 const keptBytesMax = 16 * 1024 * 1024
 const fetchBytesMax = 256 * 1024
@@ -39,9 +39,9 @@ const searchSpan = 256
 const recordsPerTurn = 1_024
 
 interface Way extends LedPartition {
-  /** Undefined: the partition is skipped, for `reason`. */
+  /** The cursor in the partition. Undefined: the partition is skipped, for `reason`. */
   lane: Lane | undefined
-  /** Where it was then, if that is known. */
+  /** The place at which the partition begins or was skipped, if that is known. */
   place: number | undefined
   reason: string
 }
@@ -88,7 +88,7 @@ export async function scanRecords(
   }
 }
 
-/** The `places` of a question. Undefined if the text is no `next`. */
+/** Parses the `next` of a response into the `places` of a query. Undefined if the text is malformed. */
 export function parsePlaces(next: string): ScanQuestion['places'] | undefined {
   const places = next.split('_')
   if (!places.every((place) => /^\d{0,15}$/.test(place))) return undefined
@@ -130,7 +130,7 @@ async function openWays(
   return ways
 }
 
-/** Backward, a place lies behind the first record. */
+/** Sets the place of each partition from `start`. When going backward, a place is one past the first record. */
 async function findPlaces(
   client: KafkaClient,
   ways: readonly Way[],
@@ -162,7 +162,7 @@ function needsWindow({ lane }: Way): boolean {
   return lane !== undefined && lane.head === undefined && lane.left > 0
 }
 
-/** One window at a time for each leader. After a timeout, its other partitions are skipped too. */
+/** Reads a window of each partition, one at a time for each leader. After a timeout, the leader's others are skipped too. */
 async function fill(client: KafkaClient, ways: readonly Way[]): Promise<void> {
   await atEachLeader(ways, async (theirs) => {
     let silence: QuorateError | undefined
@@ -178,7 +178,7 @@ async function fill(client: KafkaClient, ways: readonly Way[]): Promise<void> {
   })
 }
 
-/** The way with the next record. Backward is exactly the reverse order, also for records of one millisecond. */
+/** Returns the partition with the next record. Backward is exactly the reverse order, also within one millisecond. */
 function firstOf(ways: readonly Way[], isBackward: boolean): Way | undefined {
   let first: Way | undefined
   let best: Seen | undefined

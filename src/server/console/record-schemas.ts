@@ -12,7 +12,7 @@ import {
 import { idHeaderOf } from '../../schemas/values/index.ts'
 import type { ReportedRecord } from './topic-data.ts'
 
-/** The node parses and decodes between its requests, so these are far below the limits of a client. */
+/** These limits are far below those of a client, because the node parses and decodes on the thread that serves requests. */
 const schemaLengthMax = 100_000
 const valuesMax = 200_000
 const schemasMax = 100
@@ -25,9 +25,9 @@ export interface DecodedRecord extends ReceivedRecord {
 
 /** Decodes the records of one request. It shares no cache with others, whose users may not see the same schemas. */
 export class RecordSchemas {
-  /** The time that it has taken so far, with the waits for the registry. */
+  /** The time spent on decoding so far, including waits for the registry. */
   busyMs = 0
-  /** Of the first value that was not decoded. */
+  /** Why decoding has failed, for the first value that it failed for. */
   problem: string | undefined
   readonly #time: Time
   readonly #viewer: RecordViewer
@@ -41,7 +41,7 @@ export class RecordSchemas {
     this.#viewer = new RecordViewer(new RegistryClient({ call, time, timeoutMs }, schemaLengthMax), valuesMax)
   }
 
-  /** The record with JSON in place of what is in the wire format. Undefined if nothing is. */
+  /** Returns the record with JSON in place of a key or value in the schema wire format. Undefined if neither is in it. */
   decode(record: ReceivedRecord): Promise<DecodedRecord> | undefined {
     return (idOf(record, 'value') ?? idOf(record, 'key')) === undefined ? undefined : this.#decode(record)
   }
@@ -58,7 +58,7 @@ export class RecordSchemas {
     const storedBytes = record.value?.length ?? 0
     return {
       ...record,
-      // A key that is a binary number also begins with zeros.
+      // A key that cannot be decoded is no problem: a binary number also begins with zeros, like the wire format.
       ...(key !== undefined && 'json' in key && { key: utf8Encode(key.json) }),
       ...(value !== undefined && 'json' in value && { value: utf8Encode(value.json) }),
       schema: value && {

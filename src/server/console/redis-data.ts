@@ -16,14 +16,14 @@ export interface RedisDatabase {
   readonly keyCount?: number
 }
 
-/** The response of /page/redis/keys: what one stretch of a scan has found. The counts of all stretches add up. */
+/** The response of /page/redis/keys: what one step of a scan has found. The counts of all steps add up. */
 export interface RedisLevel {
   /** Their names end with ":". */
   readonly folders: readonly { readonly name: string; readonly count: number }[]
   readonly keys: readonly RedisKey[]
   /** Keys that match and are in neither list: too many share a slot, or their names are too long for an address. */
   readonly omittedCount: number
-  /** Where the next stretch begins. Absent after the last one. */
+  /** Where the next step begins. Absent after the last one. */
   readonly next?: string
   /** The share of the database that has been scanned, from 0 to 1. */
   readonly progress: number
@@ -55,7 +55,7 @@ export interface RedisValue extends RedisKey {
 }
 
 export interface RedisCell {
-  /** Only the beginning of a long one. */
+  /** The content, which is cut if it is long. `size` is that of the whole. */
   readonly value: string
   readonly size: number
 }

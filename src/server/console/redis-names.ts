@@ -1,6 +1,6 @@
 /** Patterns and folders of Redis keys. Each character of a string is a byte. */
 
-/** A longer name does not fit into an address. */
+/** The longest name that is shown. A longer one does not fit into a URL. */
 export const nameBytesMax = 4_096
 
 /** The pattern that matches only this text. */

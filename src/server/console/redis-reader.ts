@@ -37,11 +37,11 @@ type SlowEntry = readonly [
   name: string,
 ]
 
-/** A stretch of a scan ends when it has found so many lines, has looked at so many keys, or has taken so long. */
+/** A step of a scan ends when it has found so many lines, has looked at so many keys, or has taken so long. */
 const [wantedLineCount, scannedCountMax, scanMsMax] = [200, 100_000, 1_500]
 /** Other Redis clients wait for one SCAN, which takes about a millisecond with this COUNT. */
 const scanCountMax = 1_000
-/** SCAN returns whole slots, and keys with one hash tag share a slot. */
+/** The hard limit for the lines of a step. SCAN returns whole slots, and any number of keys can share one by a hash tag. */
 const lineCountMax = 2_000
 const keysPerTurn = 10_000
 const matchCountMax = 20
@@ -97,8 +97,8 @@ export async function readRedisValue(
 }
 
 /**
- * `from` is empty, or the name of a database and a cursor. A user with a range of keys finds those that begin with the text. The
- * first step of a database finds the key with exactly this name.
+ * Does one step of the search in all databases. `from` is empty, or the name of a database and a cursor. A user with a range of
+ * keys finds those that begin with the text. The first step in a database also finds the key with exactly this name.
  */
 export async function searchKeys(visitor: RedisVisitor, text: string, from: string): Promise<RedisMatches> {
   if (text.length > searchedLengthMax)
@@ -135,7 +135,7 @@ export async function searchKeys(visitor: RedisVisitor, text: string, from: stri
   return result()
 }
 
-/** For a client of a consistent database, SLOWLOG covers all nodes. It needs no group. */
+/** Reads the slow logs through database 1: in a consistent database SLOWLOG covers all nodes, and creates no group. */
 export async function readSlowLog(visitor: RedisVisitor): Promise<RedisSlowLog> {
   const { source } = visitor
   const read = async (database: string): Promise<RedisSlowLog['entries']> => {
@@ -157,7 +157,7 @@ export async function readSlowLog(visitor: RedisVisitor): Promise<RedisSlowLog> 
   return { thresholdMs, entries: entries.slice(0, slowCountMax) }
 }
 
-/** Returns the cursor at which the stretch has ended. */
+/** Does one step of a scan into `found`, and returns the cursor for the next. */
 async function scan(
   visitor: RedisVisitor,
   { database, pattern, type, cursor }: Omit<LevelQuestion, 'prefix' | 'isFolded'>,
@@ -185,7 +185,7 @@ async function scan(
   return next
 }
 
-/** Keys that do not exist any more are left out. */
+/** Returns the type, TTL and size of each key. Keys that do not exist any more are left out. */
 async function describe(
   visitor: RedisVisitor,
   database: string,

@@ -9,7 +9,7 @@ export interface Proof {
   readonly certificateName: string | undefined
 }
 
-/** Of all consoles that are open at this node. */
+/** Limits the concurrent requests of all consoles that are open at this node. */
 const runningCountMax = 16
 
 /** The routes below /page/redis/. None changes anything. */

@@ -6,11 +6,11 @@ import { isError, type Visit } from '../../redis/server/index.ts'
 /** The Redis service of this node. */
 export interface RedisSource {
   readonly time: Time
-  /** Undefined while access control is off. Errors: a GrpcError without a valid token or certificate. */
+  /** Returns the user, or undefined while access control is off. Errors: a GrpcError without a valid token or certificate. */
   userOf(token: string | undefined, certificateName: string | undefined): string | undefined
   /** The first request to a consistent database would create its group, so the console sends none unless `isUsed`. */
   databases(): readonly KnownDatabase[]
-  /** Errors: those of opening the data. */
+  /** Opens a Redis session for the user. Errors: those of opening the data. */
   visit(user: string | undefined, isSharded: boolean): Promise<Visit>
   /** The name of the node that has made an id of the slow log. */
   nodeOf(uniqueId: number): string
@@ -22,7 +22,7 @@ export interface KnownDatabase {
   readonly isUsed: boolean
 }
 
-/** The page gives up after twice as long. */
+/** The time limit for all commands of one request. The page gives up after twice as long. */
 const responseMsMax = 5_000
 
 /** The Redis sessions of one request of the console. */
@@ -62,7 +62,7 @@ export class RedisVisitor {
     throw new QuorateError('invalid-argument', error)
   }
 
-  /** Pipelines that are under way send no further request. */
+  /** Ends all sessions. Pipelines that are under way send no further request. */
   end(): void {
     this.#hasEnded = true
     for (const visit of this.#visits) visit.end()

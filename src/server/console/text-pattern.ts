@@ -1,4 +1,4 @@
-/** Characters of a text that the console searches for. */
+/** The longest text that the console searches for, in characters. */
 export const searchedLengthMax = 200
 
 /** Finds the text as it is written, but in any case. The server and the browser share this rule. */

@@ -3,11 +3,11 @@
 /** The response of /page/topics: one page of the topics whose names contain a text. */
 export interface TopicsReport {
   readonly topics: readonly ReportedTopic[]
-  /** Of all pages. */
+  /** The number of matching topics on all pages. */
   readonly total: number
   /** The topic that the request names, if the user may see it. */
   readonly selected?: TopicDetails
-  /** With their lag in the topics of this report. */
+  /** The groups, with their lag in the topics of this report. */
   readonly groups: readonly ListedGroup[]
   /** There are more groups than one response has. */
   readonly hasMoreGroups: boolean
@@ -20,7 +20,7 @@ export interface ReportedTopic {
   readonly partitions: readonly ReportedPartition[]
 }
 
-/** Records from `start` on, before `end`. Both are absent if the leader did not tell them, or if too many were asked for. */
+/** The partition has the offsets from `start` to before `end`. Both are absent if they could not be read, or too many were. */
 export interface ReportedPartition {
   readonly start?: number
   readonly end?: number
@@ -34,7 +34,7 @@ export interface TopicDetails {
     readonly replicas: readonly number[]
     readonly inSync: readonly number[]
   })[]
-  /** Or why they are missing. */
+  /** The topic's configuration, or a text that says why it is missing. */
   readonly settings:
     | readonly { readonly name: string; readonly value: string; readonly isOwn: boolean }[]
     | string
@@ -42,16 +42,16 @@ export interface TopicDetails {
 
 export interface ListedGroup {
   readonly name: string
-  /** Kafka's word for it, such as "Stable" or "Empty". */
+  /** Kafka's name of the state, such as "Stable" or "Empty". */
   readonly state: string
   readonly lags: readonly TopicLag[]
 }
 
 export interface TopicLag {
   readonly topic: string
-  /** That the group has still to read. Absent if the end of a partition is not known. */
+  /** How many records the group has still to read. Absent if the end of a partition is not known. */
   readonly records?: number
-  /** It has no offset in a partition with records. Its program decides where it begins there, so they are not counted. */
+  /** The group has no offset in a partition with records. These are not counted, since its program decides where it begins. */
   readonly isPartial?: true
 }
 
@@ -79,7 +79,7 @@ export interface GroupDetails extends ListedGroup {
     readonly id: string
     readonly clientId: string
     readonly host: string
-    /** How many are assigned to it. Absent in a share group, whose members share partitions. */
+    /** How many partitions are assigned to the member. Absent in a share group, whose members share them. */
     readonly partitions?: number
   }[]
   /** All partitions of the topics that it reads. */
@@ -90,11 +90,11 @@ export interface GroupPartition extends ReportedPartition {
   /** The committed offset, or the first record that a share group has not finished. Absent if there is none. */
   readonly position?: number
   readonly lag?: number
-  /** The index in `members`. */
+  /** The index in `members` of the partition's owner. */
   readonly member?: number
 }
 
-/** The response of /page/names: names of topics or groups that contain a text. */
+/** The response of /page/topics/names and its likes: the names that contain a text. */
 export interface NamesReport {
   readonly names: readonly string[]
   readonly total: number
@@ -105,7 +105,7 @@ export interface ScanReport {
   readonly records: readonly ReportedRecord[]
   /** What this step has looked at, also what did not match. */
   readonly scanned: { readonly records: number; readonly bytes: number }
-  /** Offsets that are still ahead, without those of `skipped`. */
+  /** How many offsets are still ahead, without those of `skipped`. */
   readonly left: number
   /** Why a value in the wire format of schemas was not decoded. */
   readonly undecoded?: string | undefined

@@ -9,7 +9,7 @@ import { type ListQuestion, lagsOf, type Progress, pageOf, readProgress } from '
 import { attempt, partitionsOf, readOffsets } from './partial-reads.ts'
 import type { TopicDetails, TopicsReport } from './topic-data.ts'
 
-/** Further groups are left out, so that no page keeps the server busy. */
+/** The lag is read for only this many groups, so that no page keeps the server busy. */
 const groupsMax = 200
 
 export interface TopicsQuestion extends ListQuestion {

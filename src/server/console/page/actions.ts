@@ -8,7 +8,7 @@ import { countOf, countText, listText } from './format.ts'
 import type { KeyEditor } from './key-editor.ts'
 import { recordCountOf } from './sums.ts'
 
-/** For the views of a user who may change something. Without it, they only show. */
+/** What views need to offer changes. A view that gets no tools is read-only. */
 export interface Tools {
   readonly editor: KeyEditor
   readonly confirmations: Confirmations
@@ -16,7 +16,7 @@ export interface Tools {
   refresh(): void
 }
 
-/** The irreversible actions, in words that name the effect. `done` is called after it. */
+/** How many keys of a lease a confirmation names. */
 
 const namesMax = 5
 
@@ -73,7 +73,7 @@ async function keysText(lease: string): Promise<string> {
     : `Lease ${leaseName(lease)} ends with its ${countOf(keys.length, 'key')}: ${list}.`
 }
 
-/** `to`: as in `moveGroup`. `records` counts what the group has not read. */
+/** `to`: as in `moveGroup`. */
 export function moveGroupAction(
   { group, topic, to }: { readonly group: ListedGroup; readonly topic: ReportedTopic; readonly to: string },
   done: () => void,

@@ -36,7 +36,7 @@ export interface Lease {
 const timeoutMs = 10_000
 const tokenName = 'quorate-token'
 
-/** Sent in a header, so no other site can use it. It ends with this tab. */
+/** The login token. It is sent in a header, so no other site can use it, and it ends with this tab. */
 let token = sessionStorage.getItem(tokenName) ?? undefined
 let user = sessionStorage.getItem('quorate-user') ?? undefined
 
@@ -112,7 +112,7 @@ export interface Contender {
   readonly lease: string
 }
 
-/** Clients that a line shows at most. */
+/** The most contenders of a lock that are shown. */
 export const contendersMax = 20
 
 /**

@@ -39,7 +39,7 @@ export function beginningOf(bytes: Uint8Array, bytesMax: number): Uint8Array {
   return bytes.subarray(0, end)
 }
 
-/** What the server has sent of a value of `wholeBytes`. It does not look where it cuts. */
+/** Decodes a value of `wholeBytes` that the server may have cut, and drops a last character that may be incomplete. */
 export function fromCutBase64(text: string, wholeBytes: number): Uint8Array {
   const sent = fromBase64(text)
   return sent.length < wholeBytes ? beginningOf(sent, sent.length - 1) : sent
@@ -59,7 +59,7 @@ export function leaseName(id: string): string {
   return BigInt.asUintN(64, BigInt(id)).toString(16)
 }
 
-/** The name of the lock or election for which a key with this lease is a place in the line. Undefined: it is another key. */
+/** Returns the name of the lock or election for which a key with this lease is a contender. Undefined: it is another key. */
 export function lockOf(key: Uint8Array, lease: string): Uint8Array | undefined {
   const ending = `/${leaseName(lease)}`
   const isPlace = lease !== '0' && nameOf(key.subarray(-ending.length)) === ending

@@ -4,7 +4,7 @@ import { fromBase64, toAddress, toBase64 } from './bytes.ts'
 
 /** The requests that change something. The server takes them only from users who have logged in. */
 
-/** Returns whether the key was as `base` says, so that it was changed. `base` undefined: it must not exist. */
+/** Writes the key if it is still at the version `base`, or still absent without one. Returns whether it was written. */
 export async function putKey(
   key: Uint8Array,
   value: Uint8Array,
@@ -14,7 +14,7 @@ export async function putKey(
   return changeKey(key, base, { request_put: put })
 }
 
-/** As `putKey`. */
+/** Deletes the key if it is still at the version `base`. Returns whether it was deleted. */
 export async function deleteKey(key: Uint8Array, base: KeyVersion): Promise<boolean> {
   return changeKey(key, base, { request_delete_range: { key: toBase64(key) } })
 }
@@ -57,7 +57,7 @@ export async function setQueuePaused(queue: string, isPaused: boolean): Promise<
   await change(`/page/queue/${isPaused ? 'pause' : 'resume'}?${new URLSearchParams({ queue })}`, {})
 }
 
-/** Does one step. `letters` has the number of a job, or the count of the letters and the time until which they have come. */
+/** Retries or deletes one batch of dead letters. `letters` names one job, or gives a count and the latest time of arrival. */
 export async function removeLetters(
   queue: string,
   letters: { readonly number: string } | { readonly count: string; readonly until: string },

@@ -12,7 +12,7 @@ export interface Chart {
   format(value: number): string
 }
 
-/** The page is drawn every second, and the history changes less often. */
+/** The computed lines of a chart. They are cached, because the page is drawn more often than the history changes. */
 interface Plot {
   readonly nodes: HistoryWatch['nodes']
   readonly spanMs: number

@@ -3,9 +3,9 @@ import type { RequestError } from './api.ts'
 import { focusSoon } from './focus.ts'
 import { requestErrorOf } from './reading.ts'
 
-/** Something that cannot be undone, so the page asks once before it does it. */
+/** Something that cannot be undone, so the page asks for a confirmation first. */
 export interface Action {
-  /** Names it among all actions on the page. */
+  /** Identifies the action among all on the page. */
   readonly id: string
   /** Text of the button that begins it. */
   readonly label: string
@@ -13,14 +13,14 @@ export interface Action {
   readonly effect: string | (() => Promise<string>)
   /** Text of the button that does it: a verb and its object. */
   readonly confirm: string
-  /** An action of several steps ends early when `isWanted` says that its question was closed. */
+  /** Does the action. One with several steps ends early when `isWanted` says that its prompt was closed. */
   run(isWanted: () => boolean): Promise<void>
 }
 
-/** An open question. It keeps the action that it was asked for, because the page behind it goes on changing. */
+/** An open confirmation prompt. It keeps its action, because the page behind it goes on changing. */
 interface Question {
   readonly action: Action
-  /** Undefined while the server is asked for it. */
+  /** The text of the effect. Undefined while the server is asked for it. */
   readonly effect: string | undefined
   readonly isRunning: boolean
   readonly error: RequestError | undefined
@@ -46,7 +46,7 @@ export class Confirmations {
     return this.#open?.action.id === id
   }
 
-  /** Closes the open question, and leaves the focus where it is. */
+  /** Closes the open prompt, and leaves the focus where it is. */
   dismiss(): void {
     this.#set(undefined)
   }

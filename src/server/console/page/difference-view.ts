@@ -4,7 +4,7 @@ import { differenceOf } from './difference.ts'
 import { countOf } from './format.ts'
 import { piecesView } from './list-parts.ts'
 
-/** The page is drawn every second, and comparing long values takes a while. */
+/** The last comparison. It is cached, because the page is drawn every second, and comparing long values takes a while. */
 let latest:
   | { readonly before: Uint8Array; readonly after: Uint8Array; readonly difference: Difference }
   | undefined

@@ -20,7 +20,7 @@ export function editableText(value: Uint8Array, form: Form): string {
   return pairs.map((pair, i) => (i === 0 ? pair : `${i % 16 === 0 ? '\n' : ' '}${pair}`)).join('')
 }
 
-/** The value that the text of the field stands for. `before` is the value that it began with. Undefined: no pairs of digits. */
+/** Returns the value that the field's text stands for, or undefined for invalid hex. `before` is the original value. */
 export function editedValue(text: string, form: Form, before: Uint8Array): Uint8Array | undefined {
   if (form === 'text') return new TextEncoder().encode(withLineEnds(text, textOf(before) ?? ''))
   const digits = text.replace(/\s/g, '')

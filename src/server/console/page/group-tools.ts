@@ -11,7 +11,7 @@ const places: Readonly<Record<string, string>> = {
   time: 'a time',
 }
 
-/** Undefined if the group can be moved and deleted. */
+/** Returns why the group cannot be moved or deleted, or undefined if it can. */
 export function whyUnchangeable({ state }: ListedGroup): string | undefined {
   return state === 'Empty' ? undefined : 'To move or delete this group, stop its members first.'
 }

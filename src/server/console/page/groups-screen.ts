@@ -12,7 +12,7 @@ import { sumOf } from './sums.ts'
 import { readGroup, readGroups } from './topic-api.ts'
 
 const topicsNamedMax = 3
-/** Of the members, and of the partitions of all topics together. */
+/** The most rows shown: for the members, and for the partitions of all topics together. */
 const rowsMax = 1_000
 const none = '–'
 

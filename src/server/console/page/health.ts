@@ -23,7 +23,7 @@ export interface Health {
   readonly findings: readonly Finding[]
 }
 
-/** Entries that a member may be behind under load. */
+/** How many entries a member may be behind, as under load, before the page warns. */
 const lagMax = 10_000
 const freeShareMin = 0.05
 const quotaShareMax = 0.8
@@ -34,7 +34,7 @@ export function nameOfMember({ name, id }: ReportedMember): string {
   return name === '' ? `the new member ${id.slice(0, 6)}` : name
 }
 
-/** The leader that most members would name: the one of the latest term. */
+/** Returns the member that claims to lead in the latest term. */
 export function leaderOf({ members }: ClusterReport): ReportedMember | undefined {
   return members
     .filter(({ report }) => report?.role === 'leader')
@@ -103,7 +103,7 @@ function aboutGroups({ groups }: ClusterReport): Finding[] {
   const next = 'The screen Replicas shows the nodes, and what is being repaired.'
   if (leaderless > 0) {
     const title = `No leader in ${countOf(leaderless, 'group')}`
-    // With all replicas, it is a handover.
+    // If no replica is missing, the lack of a leader is only a handover.
     return [
       {
         tone: underReplicated > 0 ? 'bad' : 'warning',
@@ -158,7 +158,7 @@ function aboutMember(member: ReportedMember, leader: ReportedMember | undefined,
       {
         tone: 'hint',
         title: 'A new member has not started yet',
-        // The addresses are only for users.
+        // The server sends the addresses only after a login.
         text: `The cluster waits for it${member.peerUrls.length === 0 ? '' : ` at ${listText(member.peerUrls)}`}.`,
         next: 'Start it with an empty data directory and this flag:',
         command: '--initial-cluster-state existing',

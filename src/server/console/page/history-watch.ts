@@ -2,7 +2,7 @@ import type { HistoryReport } from '../history-data.ts'
 import { get, RequestError } from './api.ts'
 import { hourMs, type NodeSamples, withReport } from './series.ts'
 
-/** A report of the last minute follows an earlier one without a hole. */
+/** Within this time after a report, a report of only the last minute leaves no gap. */
 const recentMs = 45_000
 
 /** The last hour of all nodes. The screens with charts share it. */
@@ -13,7 +13,7 @@ export class HistoryWatch {
   /** The time that the charts show. */
   spanMs: number = hourMs
 
-  /** A node that answers again may have more than the last minute to tell. */
+  /** Reads the new samples. If a node answers again, it reads the whole hour, because more than a minute may be missing. */
   async poll(): Promise<void> {
     const isRecent = Date.now() - (this.readMs ?? 0) < recentMs
     const known = this.nodes.filter(({ isSilent }) => !isSilent).map(({ name }) => name)

@@ -14,7 +14,7 @@ export interface Draft {
   readonly origin: Uint8Array
   readonly form: Form
   readonly text: string
-  /** The value can only be replaced by a file. */
+  /** Whether the value is too long for the field, so that only a file can replace it. */
   readonly isTooLong: boolean
   /** The initial content of the field. */
   readonly begun: string
@@ -54,7 +54,7 @@ export class KeyEditor {
     return this.#drafts.get(toBase64(key))
   }
 
-  /** Begins with the value of `base`; undefined: a key that does not exist. */
+  /** Opens a draft with the value of `base`, which is undefined for a key that does not exist. */
   open(key: Uint8Array, base: KeyVersion | undefined): void {
     const origin = base?.value ?? none
     const form = formOf(origin)
@@ -64,7 +64,7 @@ export class KeyEditor {
     this.#set({ key, base, origin, form, text, isTooLong, begun: text, ...untouched })
   }
 
-  /** Begins a key with the new name, or a change if there is such a key. Returns the key. */
+  /** Opens a draft for the key `newName`, whether it exists or not. Returns the key, or undefined after an error. */
   async openNew(): Promise<Uint8Array | undefined> {
     const key = new TextEncoder().encode(this.newName)
     try {
@@ -106,7 +106,7 @@ export class KeyEditor {
     this.#set({ ...draft, reviewed: value, notice })
   }
 
-  /** Back to the field. */
+  /** Returns from the review to the text field. */
   resume(draft: Draft): void {
     this.#set({ ...draft, whole: undefined, reviewed: undefined, notice: undefined })
   }
@@ -144,7 +144,7 @@ export class KeyEditor {
     this.#saved(key)
   }
 
-  /** Undefined: the key has this value already, such as after a response that was lost. */
+  /** Returns the draft based on the key's newest version. Undefined: the key has this value already, as after a lost response. */
   async #rebased(draft: Draft, value: Uint8Array): Promise<Draft | undefined> {
     const base = await readKey(draft.key, 0, { isNewest: true })
     if (base !== undefined && toBase64(base.value) === toBase64(value)) return undefined

@@ -9,7 +9,7 @@ import {
 } from './api.ts'
 import { lockOf } from './bytes.ts'
 
-/** Older versions that one request of the user reads. */
+/** How many older versions are read at a time. */
 const versionsPerPage = 20
 
 /** One key with its versions, the newest first. `refresh` finds changes. */
@@ -20,10 +20,10 @@ export class KeyHistory {
   /** `undefined` until the first response. */
   exists: boolean | undefined
   lease: Lease | undefined
-  /** If the key is a place in the line for a lock: all places, the owner first. */
+  /** If the key is a contender for a lock: all contenders, the owner first. */
   line: readonly Contender[] | undefined
   error: RequestError | undefined
-  /** No older version can be read: `created` is the first one, or a compaction removed the others. */
+  /** Why no older version can be read: the key was `created` with the last one, or they were `compacted`. */
   end: 'created' | 'compacted' | undefined
   isReading = false
 
@@ -49,7 +49,7 @@ export class KeyHistory {
     await this.#read(() => this.#extend(versionsPerPage))
   }
 
-  /** The versions between the newest and those that are known. If there are too many, the list begins again. */
+  /** Adds the versions between `newest` and the `known` one. If there are too many, the list begins again. */
   async #add(newest: KeyVersion, known: KeyVersion | undefined): Promise<void> {
     const added = [newest]
     while (known !== undefined && added.length <= versionsPerPage) {

@@ -47,7 +47,7 @@ export class KeyTree {
   /** By the base64 of the prefix. */
   readonly #folders = new Map<string, Folder>()
   readonly #open = new Set<string>()
-  /** All keys below it are shown. */
+  /** The searched prefix in base64. The tree shows the keys below it. */
   #root = ''
   /** The row that the arrow keys have reached. */
   #current = ''
@@ -67,7 +67,7 @@ export class KeyTree {
     return addressText('keys', undefined, { prefix: this.#searched, fold })
   }
 
-  /** What the address does not name stays as it is, so the way back from a key leads to the same tree. */
+  /** Applies the options of an address. Missing ones stay as they are, so the way back from a key leads to the same tree. */
   open({ options }: Address): void {
     this.#searched = options.get('prefix') ?? this.#searched
     this.#root = toBase64(new TextEncoder().encode(this.#searched))
@@ -220,7 +220,7 @@ export class KeyTree {
     void this.#load(prefix, this.#folders.has(prefix) ? 'poll' : 'more')
   }
 
-  /** The keys of the tree pattern: up, down, home, end, right to open, left to close. */
+  /** Handles the keyboard as in the ARIA tree pattern: up, down, home, end, right to open, left to close. */
   #move(event: KeyboardEvent, rows: readonly Row[]): void {
     const items = rows.filter(({ kind }) => kind !== 'note')
     const at = items.findIndex(({ id }) => id === this.#current)

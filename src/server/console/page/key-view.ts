@@ -58,7 +58,7 @@ export function keyView(
           facts(shown),
           exists === true && history.line !== undefined && lockView(history, history.line),
           leaseView(shown.lease, at === 0 && exists !== false ? history.lease : undefined, tools),
-          // The field shows it already.
+          // The editor shows the newest value already.
           (draft === undefined || at > 0) && choiceView(history, at, choice, choose),
           historyView(history, at, (revision) => choose({ ...choice, revision })),
         ],

@@ -22,12 +22,12 @@ export class ListChoice {
     this.#chosen = chosen
   }
 
-  /** For an address. */
+  /** The choice as options of the page's address. */
   get options(): { readonly filter: string; readonly page: number | undefined } {
     return { filter: this.filter, page: this.page === 1 ? undefined : this.page }
   }
 
-  /** For a request. */
+  /** The choice as parameters of a request. */
   get query(): Readonly<Record<string, string>> {
     return { filter: this.filter, skip: String((this.page - 1) * rowsPerPage), limit: String(rowsPerPage) }
   }
@@ -133,14 +133,14 @@ export function arrowKeys(selector: string): (event: KeyboardEvent) => void {
   }
 }
 
-/** In place of a report that has not come. */
+/** Shown in place of a report that has not come: "Reading", or the error. */
 export function waitingView(error: RequestError | undefined): ComponentChild {
   return error === undefined
     ? h('p', { class: 'quiet-text' }, 'Reading …')
     : h('p', { class: 'notice bad' }, error.message)
 }
 
-/** Above a report that could not be read again. */
+/** A warning above a report that could not be read again. */
 export function staleView(error: RequestError | undefined): ComponentChild {
   return (
     error &&

@@ -4,7 +4,7 @@ import { RequestError, readLocks } from './api.ts'
 /** When this page first saw the owner of a lock. The cluster itself counts changes, and stores no times. */
 interface Sight {
   readonly time: Date
-  /** False: the owner had it already when the page looked for the first time. */
+  /** Whether the page saw the owner get the lock. False: the owner had it already when the page first looked. */
   readonly isStart: boolean
 }
 
@@ -46,7 +46,7 @@ export class LockList {
     this.#changed()
   }
 
-  /** Since when the owner has had it: a time, or "before" one. */
+  /** Returns since when the owner has had the lock: a time, or "before" a time. */
   since(lock: ReportedLock): string {
     const { time, isStart } = this.#sights.get(ownerIdOf(lock)) ?? { time: new Date(), isStart: false }
     return `${isStart ? '' : 'before '}${time.toLocaleTimeString([], timeForm)}`

@@ -4,9 +4,8 @@ import { nameOf } from './bytes.ts'
 const sharedValue = 'shared'
 
 /**
- * How many of the contenders have the lock. Usually it is the first one. Among those that share it, all before the next one that
- * does not. Quorate's semaphore NAME lists whoever has a permit under NAME/held, and its barrier those who wait for others under
- * NAME/here.
+ * Returns how many of the contenders hold the lock. Usually that is the first one. If it shares the lock, so do all up to the
+ * next exclusive one. In Quorate's semaphore, all keys under NAME/held have a permit. In its barrier, all under NAME/here wait.
  */
 export function ownerCount(name: Uint8Array, values: readonly Uint8Array[]): number {
   const last = nameOf(name.subarray(name.lastIndexOf(0x2f) + 1))

@@ -104,7 +104,7 @@ function lockView(lock: ReportedLock, list: LockList, tools: Tools | undefined):
   )
 }
 
-/** Its value tells people more than its lease, if it has one. */
+/** A link to the contender's key. It shows the value if there is one, which tells people more than the lease. */
 function contenderLink({ key, value, lease }: ReportedContender): ComponentChild {
   const text = nameOf(fromBase64(value))
   const name =

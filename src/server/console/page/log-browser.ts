@@ -6,10 +6,10 @@ export interface LogChange {
   readonly key: Uint8Array
   /** Empty: only this key. */
   readonly rangeEnd: Uint8Array
-  /** Only of an entry that the visitor has opened. */
+  /** Only present in an entry that the visitor has opened. */
   readonly value: Uint8Array | undefined
   readonly isDelete: boolean
-  /** Only if the conditions of the transaction do not hold. */
+  /** Whether the change happens only if the conditions of the transaction do not hold. */
   readonly isOtherwise: boolean
 }
 
@@ -35,7 +35,7 @@ interface LogMarks {
   readonly leader: string
 }
 
-/** Entries that the page holds. */
+/** The most entries that the page holds. */
 const entriesMax = 100
 const leadersMax = 20
 
@@ -46,7 +46,7 @@ export class LogBrowser {
   entries: readonly LogEntry[] = []
   marks: LogMarks | undefined
   error: RequestError | undefined
-  /** New entries appear. */
+  /** Whether new entries are added as they come. */
   isLive = true
   /** The observed leaders, by term. */
   leaders: ReadonlyMap<number, string> = new Map()
@@ -88,7 +88,7 @@ export class LogBrowser {
     this.#changed()
   }
 
-  /** The first entry that is missing or can still be replaced; 0 for the last ones, if there are too many to read all. */
+  /** Returns the first index that is missing or can still be replaced. 0 asks for the last entries, if too many are missing. */
   #next(): number {
     const last = this.entries.at(-1)?.index
     if (last === undefined || this.marks === undefined) return 0
@@ -101,7 +101,7 @@ export class LogBrowser {
     this.#isReading = true
     try {
       const { entries, marks } = await readLog({ first, limit: entriesMax })
-      // The visitor has gone to other entries meanwhile.
+      // The response is dropped if the visitor has switched between live and earlier entries meanwhile.
       if (this.isLive !== isEarlier) this.#store(first, entries, marks, isEarlier)
       this.error = undefined
     } catch (error) {

@@ -61,7 +61,7 @@ function leaderText(cluster: ClusterReport | undefined): string {
   return `${nameOfMember(leader)} leads in term ${leader.report?.term}.`
 }
 
-/** The names of the members by the entry beside which they stand. Those that are further behind are under 0, in words. */
+/** Returns the members' names by the index of the entry beside which they stand. Index 0 describes those further behind. */
 function placesOf(
   shown: readonly LogEntry[],
   cluster: ClusterReport | undefined,

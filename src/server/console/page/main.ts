@@ -20,7 +20,7 @@ import { createScreens } from './screens.ts'
 import { searchScreen } from './search-screen.ts'
 
 const clusterMs = 1_000
-/** A member that responds late once is not worth a word. */
+/** The page warns after this long without a response, so that one late response causes no warning. */
 const silentMs = 3_000
 
 const app = document.getElementById('app') as HTMLElement
@@ -60,12 +60,12 @@ const loginScreen: Screen = {
 let screens = createScreens(shell, watch)
 let search = searchScreen(shell, screens)
 let screen = loginScreen
-/** With whose permissions the screens read. */
+/** The user with whose permissions the screens have read their data. */
 let reader = currentUser()
 let stopPolling = (): void => undefined
 let isRenderPlanned = false
 
-/** The next user may not see what another one has read. */
+/** Discards what the screens have read, because the next user may not see it. */
 function forgetData(): void {
   tools.confirmations.dismiss()
   screens = createScreens(shell, watch)
@@ -116,7 +116,7 @@ function pageView(): ComponentChild[] {
         { class: 'notice bad', role: 'alert' },
         'The server does not answer. This is what it said last.',
       ),
-    // It takes the focus from a button that has done its work and is gone.
+    // `main` can take the focus, for when a button has done its work and is gone.
     h('main', { class: name, key: name, tabindex: -1 }, screenView()),
     h(
       'footer',
@@ -177,7 +177,7 @@ async function watchCluster(): Promise<void> {
   render()
 }
 
-/** Works after each pause, while the page is visible. Returns the function that stops it. */
+/** Runs `work` after each pause, while the page is visible. Returns the function that stops it. */
 function repeat(work: () => Promise<void>, pauseMs: number): () => void {
   let isStopped = false
   const round = async (): Promise<void> => {

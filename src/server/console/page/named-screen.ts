@@ -12,14 +12,14 @@ export type Choose = (changes: Readonly<Record<string, string | number | undefin
 /** Things that have a list at `#words`, and each a page at `#word/name`. */
 interface NamedThings<List, Item> {
   readonly word: 'group' | 'queue' | 'schema'
-  /** One of them in a sentence. */
+  /** The word for one item in a sentence. */
   readonly noun: string
   readonly title: string
   readonly heading: string
   readonly pollMs: number
   /** The options that the address of an item may have. */
   readonly options: readonly string[]
-  /** Each change of them is a step in the browser's history, so that Back stays with the item. */
+  /** Whether each change of the options is a step in the browser's history, so that Back stays with the item. */
   readonly hasHistory?: boolean
   readList(query: Query, signal: AbortSignal): Promise<List>
   /** Undefined: there is none of this name. */

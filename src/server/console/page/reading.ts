@@ -11,7 +11,7 @@ export class Reading<Report> {
     this.#changed = changed
   }
 
-  /** Cancels the request before. */
+  /** Sends a request, and cancels the one before. */
   async read(request: (signal: AbortSignal) => Promise<Report>): Promise<void> {
     this.#running?.abort()
     this.#running = new AbortController()
@@ -24,7 +24,7 @@ export class Reading<Report> {
   }
 }
 
-/** Anything else is a bug, and is thrown again. */
+/** Returns a `RequestError`. Any other error is a bug, and is thrown again. */
 export function requestErrorOf(error: unknown): RequestError {
   if (error instanceof RequestError) return error
   throw error

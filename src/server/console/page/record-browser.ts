@@ -5,19 +5,19 @@ import { type RecordChoice, scanQuery } from './record-choice.ts'
 import { scanRecords } from './topic-api.ts'
 
 const recordsPerRun = 50
-/** A search then waits for the user. A step reads up to 16 MiB. */
+/** After this many steps, a search waits for the user. A step reads up to 16 MiB. */
 const stepsPerRun = 60
-/** The first records give way to further ones. */
+/** The most records that are kept. Beyond that, the first ones are dropped. */
 const recordsMax = 500
 
 interface Progress {
   readonly records: readonly ReportedRecord[]
-  /** Also counts those that gave way. */
+  /** The number of records found, including dropped ones. */
   readonly found: number
   readonly scanned: ScanReport['scanned']
-  /** Of any step. */
+  /** The first decoding problem of any step. */
   readonly undecoded?: ScanReport['undecoded']
-  /** Undefined before the first step. */
+  /** The report of the last step. Undefined before the first. */
   readonly last: ScanReport | undefined
 }
 

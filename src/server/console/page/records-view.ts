@@ -39,7 +39,7 @@ const directions = [
   ['earlier', 'and earlier'],
 ] as const
 
-/** The page is drawn every second. */
+/** Previews are cached, because the page is drawn every second. */
 const previews = new WeakMap<ReportedRecord, ComponentChild>()
 
 export function recordsView(
@@ -150,7 +150,7 @@ function stepButton(browser: RecordBrowser): ComponentChild {
   return h('button', { type: 'button', class: 'quiet', onClick }, text)
 }
 
-/** It says "no record" only about what was read to its end. */
+/** Returns the status line. It says "no record" only about what was read to its end. */
 function statusText(
   { progress, choice, isRunning, isLive, error }: RecordBrowser,
   partitions: number,

@@ -10,7 +10,7 @@ export interface ValuePage extends Omit<RedisValue, 'rows'> {
 
 export interface Cell {
   readonly bytes: Uint8Array
-  /** Of the whole element. */
+  /** The size of the whole element, of which `bytes` may be only the beginning. */
   readonly size: number
 }
 
@@ -22,7 +22,7 @@ export class RedisPages {
   page: ValuePage | null | undefined
   error: RequestError | undefined
   readonly #changed: () => void
-  /** Those of all pages up to this one. */
+  /** The cursors of all pages up to this one. */
   #cursors: readonly string[] = ['0']
   #readCount = 0
 
@@ -53,7 +53,7 @@ export class RedisPages {
     const number = ++this.#readCount
     const value = await orError(readRedisValue(this.database, this.key, cursors.at(-1) ?? '0'))
     if (number !== this.#readCount) return
-    // A cursor is of no use for another type.
+    // After an error or a change of the key's type, the cursor is of no use, so the reading begins at the first page.
     const isOther = value instanceof RequestError || value?.type !== this.page?.type
     if (cursors.length > 1 && isOther && !(value instanceof RequestError && value.kind === 'offline')) {
       this.#cursors = ['0']

@@ -46,13 +46,13 @@ export function placeOf({ name = '0', options }: Address): Place {
   }
 }
 
-/** Bytes begin with a dot, because the empty name is a key too. */
+/** Returns the address of a place. Encoded names begin with a dot, so that the empty key differs from a missing option. */
 export function linkTo({ database, folder, text, type, isFlat, key }: Place): string {
   const place = { in: folder.length === 0 ? '' : `.${toAddress(folder)}`, key: key && `.${toAddress(key)}` }
   return addressText('redis', database, { ...place, match: text, type, flat: isFlat ? 1 : undefined })
 }
 
-/** A text without wildcards is the beginning of names. */
+/** Returns the glob pattern for a typed text. A text without wildcards is the beginning of names. */
 export function patternOf(text: string): string {
   return text === '' || /[*?[]/.test(text) ? text : `${text.replaceAll('\\', '\\\\')}*`
 }

@@ -44,7 +44,7 @@ export class RedisScreen implements Screen {
   readonly finder: Finder = finder
   readonly #shell: Shell
   readonly #history: HistoryWatch
-  /** Empty while another screen is open. */
+  /** The first word of the open address. Empty while another screen is open. */
   #word = ''
   #place = wholeDatabase('0')
   #databases: RedisDatabases | RequestError | undefined

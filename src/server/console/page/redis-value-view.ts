@@ -26,7 +26,7 @@ const layouts: Readonly<Record<string, readonly [length: string, ...columns: str
 /** A longer cell is folded. */
 const lineSizeMax = 120
 const byName = new Intl.Collator('en', { numeric: true })
-/** The page is drawn every second, and reading a long value takes a while. */
+/** Contents are cached, because the page is drawn every second, and formatting a long value takes a while. */
 const contents = new WeakMap<ValuePage, ComponentChild>()
 
 export function typeTag(type: string): ComponentChild {
@@ -148,7 +148,7 @@ function wholeText(bytes: Uint8Array, isPart: boolean): string {
   return text === undefined ? hexLines(bytes) : isPart ? text : (indentJson(text) ?? text)
 }
 
-/** Without the parts of characters at which it was cut out of a text. Other bytes stay. */
+/** Returns the bytes without the incomplete UTF-8 characters at both ends. Bytes that are no text stay as they are. */
 function wholeCharacters(bytes: Uint8Array): Uint8Array {
   let start = 0
   while (start < 3 && (bytes[start] ?? 0) >> 6 === 0b10) start++

@@ -5,7 +5,7 @@ import { countText, durationText, sizeText } from './format.ts'
 import { staleView, tableView, waitingView } from './list-parts.ts'
 import { isShort, replicaSummary } from './replica-health.ts'
 
-/** Further moves and groups are only counted. */
+/** The most rows of moves and of groups. Further ones are only counted. */
 const rowsMax = 100
 const none = '–'
 

@@ -9,7 +9,7 @@ import type { Screen, Shell } from './screen.ts'
 import { readSubject, readSubjects } from './topic-api.ts'
 import { shownValue } from './value-text.ts'
 
-/** The views of values keep their work for the same array. */
+/** The bytes of each schema. They are kept, because the views of values cache their work by the identity of the array. */
 const encoded = new WeakMap<SchemaVersion, Uint8Array>()
 
 /** The subjects of the schema registry, or the versions of one of them. */

@@ -8,7 +8,7 @@ import type { RequestError } from './api.ts'
 export interface Screen {
   /** The first words of its addresses. The navigation links to the first one, which is also the class of `main`. */
   readonly words: readonly [string, ...string[]]
-  /** In the navigation. Absent: only links lead to it. */
+  /** The title in the navigation. Absent: only links lead to the screen. */
   readonly title?: string
   /** The pause between two calls of `poll`. */
   readonly pollMs?: number
@@ -23,7 +23,7 @@ export interface Screen {
   /** Why its last read failed. For the kind `login`, the page shows the login form in its place. */
   error(): RequestError | undefined
   view(): ComponentChild
-  /** Its part of the search box. */
+  /** Finds this screen's items for the search box. */
   readonly finder?: Finder
 }
 
@@ -39,7 +39,7 @@ export interface Finder {
 
 export interface Finds {
   readonly items: readonly { readonly name: string; readonly href: string; readonly note?: string }[]
-  /** Names that this step has looked at, if that is known. */
+  /** How many names this step has looked at, if that is known. */
   readonly scanned?: number
   /** Where the next step begins. Absent after the last one. */
   readonly next?: string

@@ -35,7 +35,7 @@ export class SearchRun {
     return !this.isDone && this.items.length < findsMax
   }
 
-  /** What the finds do not say. It says "nothing" only after a search of everything. */
+  /** The status line below the results. It says "nothing" only after a search of everything. */
   get status(): string {
     const among = this.#scanned === 0 ? '' : ` among ${countText(this.#scanned)}`
     const hasFinds = this.items.length > 0

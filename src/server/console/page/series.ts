@@ -10,7 +10,7 @@ export interface Sample {
 
 export interface NodeSamples {
   readonly name: string
-  /** It has not sent its history the last time. */
+  /** Whether the node's history was missing in the last report. */
   readonly isSilent: boolean
   readonly samples: readonly Sample[]
 }
@@ -22,7 +22,7 @@ export interface Point {
 
 export interface Line {
   readonly name: string
-  /** Between two runs, nothing is known. */
+  /** The connected parts of the line. Between two runs, nothing is known. */
   readonly runs: readonly (readonly Point[])[]
 }
 
@@ -32,10 +32,10 @@ export type Summary = (samples: readonly Sample[]) => number | undefined
 export const hourMs = 3_600_000
 /** Nodes take a sample so often. */
 export const sampleMs = 5_000
-/** A longer sample is from a node that stood still. */
+/** A longer sample is left out: it is from a node that stood still. */
 const durationMsMax = 3 * sampleMs
 
-/** The nodes of a report by name. What they have sent before stays, also after their restart. */
+/** Merges a report into the nodes' samples, and sorts the nodes by name. Earlier samples stay, also after a restart. */
 export function withReport(
   before: readonly NodeSamples[],
   { nodes }: HistoryReport,

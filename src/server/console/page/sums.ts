@@ -1,11 +1,11 @@
 import type { ReportedPartition } from '../topic-data.ts'
 
-/** Undefined if the offsets of a partition are not known. */
+/** Returns the number of records in the partitions, or undefined if the offsets of one are not known. */
 export function recordCountOf(partitions: readonly ReportedPartition[]): number | undefined {
   return sumOf(partitions, ({ start = 0, end }) => (end === undefined ? undefined : end - start))
 }
 
-/** Undefined if one part is. */
+/** Returns the sum, or undefined if one part is undefined. */
 export function sumOf<Item>(
   items: readonly Item[],
   partOf: (item: Item) => number | undefined,

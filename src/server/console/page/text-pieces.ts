@@ -4,7 +4,7 @@
  */
 
 const pieceLengthMax = 2_000
-/** A text field cannot have pieces. This many changes take it about a second. */
+/** The most font changes in a text field, which cannot be split into pieces. This many take it about a second. */
 const fieldFontChangesMax = 10_000
 
 /** Pieces that make up the text. One ends behind a line end or else a space where it can, and never inside of a character. */

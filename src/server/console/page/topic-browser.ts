@@ -45,7 +45,7 @@ export class TopicBrowser {
     }
   }
 
-  /** With the present filter and page. */
+  /** Returns the address of a topic or of the list, with the present filter and page. */
   addressOf(topic: string | undefined, choice?: RecordChoice): string {
     return addressText(topic === undefined ? 'topics' : 'topic', topic, { ...this.list.options, ...choice })
   }
@@ -72,7 +72,7 @@ export class TopicBrowser {
     this.records = topic === undefined ? undefined : new RecordBrowser(topic, choice, this.#shell.render)
     const query = scanQuery(choice)
     const time = typeof query === 'string' ? undefined : query.time
-    // As the browser spells it, or it would be set again each time the page is drawn.
+    // The time is spelled as the browser does it, or the field would be set again each time the page is drawn.
     const local =
       time &&
       localTimeText(Number(time))

@@ -9,11 +9,11 @@ const textBytesMax = 512 * 1024
 
 export interface ShownValue {
   readonly text: string
-  /** The part of the value that the text stands for. */
+  /** How many bytes of the value the text shows. */
   readonly bytes: number
 }
 
-/** The page is drawn every second, and reading a long value takes a while. */
+/** A cache, because the page is drawn every second, and formatting a long value takes a while. */
 const known = new WeakMap<Uint8Array, ShownValue>()
 
 /** As much of the value as fits on the page. */
