@@ -26,8 +26,8 @@ export function createDiskGauge(
   )
   const everything = new DirectorySize(directories.slice(0, 1), time)
   /**
-   * Once the free space of the file system has changed by more than the margin, the last walk may be a level behind, however
-   * long it took. A gain counts, too: what another program deletes hides what this node writes.
+   * The free space at the last walk over the directory. When it changes by more than the margin, the walk is repeated at once,
+   * because a level may have been crossed. A gain counts, too: what another program deletes hides what this node writes.
    */
   let walk = { volumeBytes: 0, marginBytes: 0 }
   return async () => {

@@ -24,14 +24,14 @@ export interface HeapSizes {
 }
 
 export interface HeapGrowth {
-  /** Until the next collection. Zero is V8's own choice. */
+  /** By how much the heap may grow until the next collection. Zero leaves that to V8. */
   readonly percent: number
   readonly countsBuffers: boolean
 }
 
-/** Below `min`, V8 would collect all the time. At `max`, its own choice is never higher. */
+/** Below `min`, V8 would collect all the time. V8's own choice is never above `max`. */
 const growthPercent = { min: 10, max: 300, step: 10 }
-/** A full cache stays above the level of collections. It may still have this share of the budget as garbage. */
+/** A full cache is always above `memoryLevels.collected`. It may still have this share of the budget as garbage. */
 const garbageShareMin = 0.01
 const smallHeapBytesMax = 64 * 1024 * 1024
 
@@ -45,7 +45,7 @@ export function heapGrowthOf(sizes: HeapSizes, counting: BufferCounting): HeapGr
   const { heapBytes, bufferBytes, budgetBytes, heapBytesMax } = sizes
   const { min, max, step } = growthPercent
   const isSmall = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
-  // V8 derives the limit of the sum from that of the heap. Beyond it, one collection would follow the other.
+  // V8 derives its limit for heap plus buffers from the heap limit. Beyond that, one collection would follow the other.
   const isWanted = heapBytes > smallHeapBytesMax && heapBytes + bufferBytes <= heapBytesMax
   const countsBuffers = counting === 'always' || isWanted
 

@@ -5,13 +5,13 @@
  */
 
 const mebibyte = 1024 * 1024
-/** V8 chooses at most this much, and never more than for an old generation whose size it chooses too. */
+/** The largest young generation that V8 chooses. It is also never larger than an old generation that V8 sizes itself. */
 const youngBytesMax = 192 * mebibyte
 /** The young generation is two semi-spaces, and as much as one of them for large objects. */
 const semiSpacesPerYoungGeneration = 3
 /** Each page of the heap is a memory mapping. */
 const pageBytes = 256 * 1024
-/** For the young generation, code, threads, files and buffers. */
+/** The share of the mappings that is left for the young generation, code, threads, files and buffers. */
 const otherMappingsShare = 1 / 8
 
 export interface HeapSettings {
@@ -20,7 +20,7 @@ export interface HeapSettings {
   /** `NODE_OPTIONS`, and then the options of the command line, which override them. */
   readonly options: string
   readonly machineBytes: number
-  /** Of a worker thread. The options of the process override it. */
+  /** The limit of the old generation in a worker thread. The options of the process override it. */
   readonly workerOldMiBMax: number | undefined
 }
 
@@ -41,7 +41,7 @@ export function mappableHeapBytes(mappingCountMax: number): number {
   return (1 - otherMappingsShare) * mappingCountMax * pageBytes
 }
 
-/** The last value counts, and 0 leaves the choice to V8. V8 takes an underscore for a hyphen. */
+/** Returns the last value of a V8 option, or undefined for 0, which leaves the choice to V8. An underscore is a hyphen. */
 function optionOf(options: string, name: string): number | undefined {
   const pattern = new RegExp(`(?:^|[\\s"])--?${name}[= ]"?([\\d.]+)`, 'g')
   const last = [...options.replaceAll('_', '-').matchAll(pattern)].at(-1)

@@ -20,9 +20,9 @@ import { machineMemoryBytes } from './memory-limit.ts'
 
 /** The other processes of the node. */
 interface SharedMemory {
-  /** With this one. */
+  /** The number of processes, including this one. */
   readonly processCount: number
-  /** What they have last reported of `processMemoryBytes`, in all. */
+  /** The sum of the `processMemoryBytes` that the other processes have last reported. */
   otherBytes(): number
 }
 
@@ -70,7 +70,7 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
   }
   const limitsSemiSpaces = ownsProcess && !/max[-_]semi[-_]space[-_]size/.test(nodeOptions)
   let isSemiSpaceFixed = false
-  // V8 reads the limit of a semi-space only at its start, but the factor each time.
+  // Stops or allows the growth of the semi-spaces. V8 reads their limit only at its start, but the factor each time.
   const fixSemiSpace = (isFixed: boolean): void => {
     if (isFixed !== isSemiSpaceFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`)
     isSemiSpaceFixed = isFixed
@@ -104,7 +104,7 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
   }
 }
 
-/** Only Linux has such a limit. */
+/** Returns how many memory mappings a process may have. Only Linux has such a limit. */
 function mappingCountMax(): number {
   try {
     return Number(readFileSync('/proc/sys/vm/max_map_count', 'utf8')) || Number.POSITIVE_INFINITY
