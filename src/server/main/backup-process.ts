@@ -9,7 +9,7 @@ import type { BackupConfig } from '../config/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 import { ownSource } from './own-source.ts'
 
-/** In the data directory. */
+/** The name of the backup's scratch folder in the data directory. */
 export const scratchName = 'backup.tmp'
 
 export function backUpInProcess(backup: BackupConfig, wired: WiredNode, budget: MeasuredBudget): RunBackup {

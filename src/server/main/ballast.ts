@@ -8,9 +8,9 @@ export interface BallastOptions {
   readonly time: Time
   readonly logger: Logger
   readonly dataDirectory: string
-  /** The last measurement. Undefined if the disk does not tell. */
+  /** Returns the last measurement of the disk, or undefined if there is none. */
   space(): DiskSpace | undefined
-  /** A replica stores nothing more for lack of space. */
+  /** Whether a replica has stopped storing entries for lack of space. */
   isDiskFull(): boolean
 }
 
@@ -24,7 +24,7 @@ export class Ballast {
   readonly #options: BallastOptions
   readonly #path: string
   readonly #startMs: number
-  /** Undefined before the first look, and after an error. */
+  /** The size of the file. Undefined before the first check, and after an error. */
   #bytes: number | undefined
   #checking: Promise<void> = Promise.resolve()
   #timer: Timer | undefined
@@ -47,7 +47,7 @@ export class Ballast {
     try {
       await this.#resize()
     } catch (error) {
-      // The writes of the log report what is wrong with the disk.
+      // A disk error is ignored here, because the writes of the log report it.
       if (!isQuorateError(error)) throw error
       this.#bytes = undefined
     }

@@ -48,9 +48,9 @@ export interface ClientServer {
   checkUp(): Promise<Checkup>
   /** Serves the web console, and everything else with `other`. */
   withConsole(other: HttpHandler, options: { readonly isReadOnly: boolean }): HttpHandler
-  /** From then on, the web console shows topics. */
+  /** Lets the web console show topics. */
   showTopics(source: TopicSource): void
-  /** From then on, the gateway serves topics. */
+  /** Lets the gateway serve the routes for topics. */
   addRoutes(routes: ReadonlyMap<string, JsonRoute>): void
 }
 
@@ -121,7 +121,8 @@ export function createClientServer(
           messageBytesMax,
           time,
           logger,
-          // The request has come to a client port, or to one of `--listen-client-http-urls`.
+          // Both kinds of listener are told, because the request may have come to a client port or to
+          // `--listen-client-http-urls`.
           keepOpen(request) {
             grpc.keepOpen(request)
             keepOpen(request)
@@ -246,7 +247,7 @@ function downloadsOf(wired: WiredNode): SnapshotDownloads {
   return {
     openSnapshot: (isWanted, cut) => {
       if (cut !== undefined) return downloadOf(wired, isWanted, cut)
-      // etcdctl cannot show this.
+      // This hint goes to the log, because etcdctl cannot show it.
       const cause = 'a snapshot has keys and users; only "quorate backup save" adds topics and Redis data'
       wired.platform.logger.log('info', 'sending-snapshot', { cause })
       return downloadOf(wired, isWanted)

@@ -43,7 +43,7 @@ function databasesOf({ databases: { consistent, sharded } }: ServedRedis): reado
   return [...numbered, { name: 'sharded', mode: 'consistent', isUsed: true }]
 }
 
-/** As for a call of the JSON API, whose words the page knows. */
+/** Returns the user, or undefined without access control. Errors have the texts of the JSON API, which the page knows. */
 export function userOf(
   { access }: WiredNode,
   token: string | undefined,

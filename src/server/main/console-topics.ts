@@ -49,7 +49,7 @@ export function topicsForConsole(
   }
 }
 
-/** For a node that is no broker. Errors: `no-leader`, `connect-failed`. */
+/** Returns a route to the other nodes' brokers, for a node that is no broker. Errors: `no-leader`, `connect-failed`. */
 export function otherBrokers(
   { broker, cluster, config: { siblingKafka } }: WiredNode,
   { plain, secure }: Networks,

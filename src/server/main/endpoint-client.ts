@@ -10,7 +10,7 @@ import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import type { EndpointClient, EndpointRequest, EndpointResponse } from '../../kafka/webhooks/index.ts'
 import { ownBuild } from './own-build.ts'
 
-/** A response is discarded. The connection of one that is longer or slower cannot be used again. */
+/** A response body is read and discarded, up to these limits. Beyond them, the connection is closed and not reused. */
 const responseBytesMax = 64 * 1024
 const responseMsMax = 5_000
 /** A connection without requests is closed after this time. */
@@ -24,8 +24,8 @@ export class NodeEndpointClient implements EndpointClient {
   readonly #https = new HttpsAgent({ keepAlive: true, timeout: idleMs })
 
   /**
-   * Asks the name servers directly. The resolver of the system occupies a thread while it waits, and there are few of them, so a
-   * name that hangs would delay other webhooks. It is asked only for names that are not in DNS as they are.
+   * Asks the name servers directly. The system's resolver occupies one of few threads while it waits, so a name that hangs would
+   * delay other webhooks. That resolver is asked only for names that DNS does not know.
    */
   async resolve(host: string): Promise<readonly string[]> {
     // RFC 6761: never resolved through DNS.
@@ -43,7 +43,7 @@ export class NodeEndpointClient implements EndpointClient {
   }
 
   async post(request: EndpointRequest): Promise<EndpointResponse> {
-    // Node calls `lookup` only for names.
+    // `addresses` checks the target. Node calls `lookup` only for names, so it is called here for an IP address.
     if (isIP(new URL(request.url).hostname.replace(/^\[|\]$/g, '')) !== 0) await request.addresses()
     try {
       return await this.#postOnce(request)
@@ -90,7 +90,7 @@ class StaleConnection extends Error {
   override readonly message = 'the endpoint closed the connection'
 }
 
-/** Node connects only to addresses from here, and calls it for each new connection to a host with a name. */
+/** Returns a `lookup` function that answers from `addresses`. Node calls it for each new connection to a host with a name. */
 function lookupIn(addresses: EndpointRequest['addresses']): LookupFunction {
   return (_, { all }, callback) => {
     addresses().then(
@@ -116,7 +116,7 @@ function discard(response: IncomingMessage): void {
   response.on('close', () => clearTimeout(timer))
 }
 
-/** When several addresses were tried, the reasons are inside. */
+/** Returns the first cause of an `AggregateError`, which Node throws when several addresses were tried. */
 function readable(error: Error): Error {
   const first = error instanceof AggregateError ? error.errors[0] : undefined
   return first instanceof Error ? first : error

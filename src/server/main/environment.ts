@@ -34,7 +34,7 @@ export interface ServerEnvironment extends GaugeOptions {
   readonly logger: Logger
   /** Tells a readable log where it finds the names of members. */
   nameMembers?(members: Members): void
-  /** `startServer` sets it for the parts that it starts. Default: no limits. */
+  /** The node's budget, which `startServer` sets for the parts that it starts. Default: no limits. */
   readonly budget?: NodeBudget | undefined
   /** The processes of this node that its supervisor has restarted. Default: none. */
   restarts?(): readonly ProcessRestarts[]
@@ -71,7 +71,7 @@ function openLog(
   processName: string | undefined,
   nameOf: (id: string) => string | undefined,
 ): Logger {
-  /** A node that is alone elects itself before it knows the members. */
+  /** The id and name from the `node-open` line. A node that is alone logs its election before it knows the members. */
   let own: LogFields | undefined
   const ownName = (id: string): string | undefined =>
     typeof own?.member === 'bigint' && formatId(own.member) === id ? String(own.name) : undefined

@@ -44,7 +44,7 @@ async function* rowsOf(
       lines.push(line)
       while (lines.length > partBytes) yield lines.take(partBytes)
     }
-    // The reader recognizes the last line, and leaves the generator here while it reads the records.
+    // The reader stops after the last line, so the generator waits here, and the topics stay open while it reads the records.
     yield lines.take(partBytes)
   } finally {
     close()

@@ -25,7 +25,7 @@ import { recordCompression } from './record-compression.ts'
 import type { ReservedPorts } from './reserved-ports.ts'
 
 interface PlatformParts {
-  /** For clients. */
+  /** The TLS for clients. */
   readonly tls: TlsServer | undefined
   readonly ports: ReservedPorts
   readonly instruments: Instruments
@@ -94,7 +94,7 @@ export async function createPlatform(
   }
 }
 
-/** The node reaches other brokers with the scheme of its own addresses, which all have the same. */
+/** Returns the network for Kafka. The node connects to other brokers with the scheme that all its own addresses have. */
 function kafkaNetworkOf({ kafkaAddresses }: ServerConfig, plain: Network, secure: Network): Network {
   const own = kafkaAddresses.some(({ isSecure }) => isSecure) ? secure : plain
   return {
@@ -131,7 +131,7 @@ function describeProcess(): ReturnType<NonNullable<NodePlatform['redis']['proces
   }
 }
 
-/** Node keeps a string of a megabyte or more outside of the heap. */
+/** `usedBytes` includes external memory, because Node keeps a string of a megabyte or more outside of the heap. */
 function memoryUse(): { readonly usedBytes: number; readonly freeHeapBytes: number } {
   const { heap_size_limit: limit, used_heap_size: used, external_memory: external } = getHeapStatistics()
   return { usedBytes: used + external, freeHeapBytes: limit - used }

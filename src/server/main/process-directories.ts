@@ -38,7 +38,7 @@ export async function storedIdOf(disk: Disk, directory: string): Promise<NodeId 
   return (await readIdentity(disk, directory))?.nodeId
 }
 
-/** One process alone would serve without their data. Error `data-wrong-cluster`. */
+/** Refuses a start as one process if role processes have data, which it would not serve. Error `data-wrong-cluster`. */
 export async function refuseStoredProcesses(disk: Disk, place: Place): Promise<void> {
   const stored = await storedProcesses(disk, place)
   if (stored.length === 0) return
@@ -49,7 +49,7 @@ export async function refuseStoredProcesses(disk: Disk, place: Place): Promise<v
   )
 }
 
-/** It is renamed first: what a crash leaves of it must not look like a damaged directory. */
+/** The directory is renamed first, so that what a crash leaves of it does not look like a damaged one. */
 export async function deleteProcessDirectory(place: Place, name: string): Promise<void> {
   const directory = processDirectory(place, name)
   await rm(directory + deletedSuffix, { recursive: true, force: true })

@@ -1,7 +1,7 @@
 import type { Transform } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 
-/** Small records are expanded at once: that takes less of the event loop than the way through the thread pool. */
+/** Up to these sizes, records are decompressed synchronously, which costs the event loop less than the thread pool does. */
 const directBytesMax = { input: 32 * 1024, output: 512 * 1024 } as const
 /** Output of one task in the thread pool, which the log shares. */
 const chunkSize = 256 * 1024
@@ -37,7 +37,7 @@ export async function expandWithZlib(
   return await joinInTurns(chunks)
 }
 
-/** Like `concatBytes`, which would stop the event loop for 100 ms at the limit for a batch. */
+/** Like `concatBytes`, but it yields the event loop. For the largest batch, one copy would block it for 100 ms. */
 export async function joinInTurns(parts: readonly Uint8Array[]): Promise<Uint8Array> {
   const [first] = parts
   if (first !== undefined && parts.length === 1) return first

@@ -14,7 +14,7 @@ import { ByteReader, QuorateError } from '../../base/util/index.ts'
 import { expandWithZlib, joinInTurns } from './record-zlib.ts'
 
 const frameMagic = 0xfd2fb528
-/** The lowest four bits may have any value. */
+/** The upper 28 bits of a skippable frame's magic number. The lowest four bits may have any value. */
 const skippableMagic = 0x184d2a5
 const repeatedBlockType = 1
 const blockBytesMax = 128 * 1024
@@ -30,7 +30,7 @@ export async function unzstd(bytes: Uint8Array, bytesMax: number): Promise<Uint8
     if (parts.length > 0) await setImmediate()
     const part = await expandWithZlib(zstd, frame, bytesLeft)
     if (part === undefined || part.length > bytesLeft) return undefined
-    // A small output of node:zlib is a view of a much larger buffer.
+    // A small output is copied, because node:zlib returns it as a view of a much larger buffer.
     parts.push(parts.length > 0 && part.length < blockBytesMax ? new Uint8Array(part) : part)
     bytesLeft -= part.length
   }

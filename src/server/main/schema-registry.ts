@@ -23,7 +23,7 @@ interface NodeParts {
 
 /** The ways into the schema registry, which is loaded for the first request. */
 export class SchemaRegistry {
-  /** Those of its own that it listens on. */
+  /** The registry's own listening addresses. */
   readonly addresses: Address[] = []
   readonly #config: ServerConfig
   readonly #parts: NodeParts
@@ -57,7 +57,7 @@ export class SchemaRegistry {
     const { wired, budget } = this.#parts
     const { time, logger } = wired.platform
     const onHttp1Request = createClientHandler(browserRules, undefined, this.#handlerBelow(''))
-    // Without services, for its limits on connections, handshakes and unread responses.
+    // A gRPC server without services is used here for its limits on connections, handshakes and unread responses.
     const server = createGrpcServer({ services: new Map(), time, logger, budget, onHttp1Request })
     for (const address of wanted.addresses) {
       try {

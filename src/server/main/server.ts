@@ -76,7 +76,7 @@ export interface Server {
   runRedis(args: readonly string[], signal: AbortSignal): Promise<LocalReply>
   /** For a Kafka client in this process. It also works without an address for such clients. */
   openKafkaRoute(): Promise<LocalRoute>
-  /** For a node with several processes. `stop` runs the steps that are left. */
+  /** Runs one step of an orderly stop, for a node with several processes. `stop` runs the steps that are left. */
   prepareStop(step: StopStep): Promise<void>
   stop(): Promise<void>
 }
@@ -126,7 +126,7 @@ export async function startServer(
       new MeasuredBudget({ ...environment, memory, disk, fileCountMax: openFileCountMax() }),
     )
     const server = await open(fitted, { ...environment, budget, failed }, parts)
-    // The last steps can succeed without the node. Their listeners came after the stop, and would stay open.
+    // The last steps of the start can succeed after the node has failed. Their listeners would stay open without this.
     if (hasFailed) throw await nodeFailed.promise
     void nodeFailed.promise.then((error) => {
       if (
@@ -154,7 +154,7 @@ async function open(
   parts: Parts,
 ): Promise<Server> {
   const { disk, logger, budget } = environment
-  // Nodes outside the core often share its settings.
+  // Only members of the core run the backup. Other nodes often get the same flags, and ignore them.
   const backup = config.joinAddresses.length === 0 ? config.backup : undefined
   if (backup?.keyFile !== undefined) readBackupKey(backup.keyFile)
   const instruments = new Instruments()
