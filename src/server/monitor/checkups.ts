@@ -14,7 +14,7 @@ import type { ServerMonitor } from './monitor.ts'
 import { checkProcess, type ProcessCheck, serveProcessChecks } from './process-checks.ts'
 import { replicasOf, serveReplicaChecks } from './replica-checks.ts'
 
-/** Lets this node tell its facts. The result collects those of all nodes, for `quorate doctor`; concurrent calls share one. */
+/** Serves this node's facts, and returns a function that collects those of all nodes. Concurrent calls share one checkup. */
 export function serveCheckups(
   config: ServerConfig,
   wired: WiredNode,
@@ -66,7 +66,7 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
   }
 }
 
-/** `told` returns an entry of its gossip. */
+/** `told` returns the value of one of the node's gossip entries. */
 function describe(
   { id, name, role, host, zone, peerUrls, clientUrls }: ClusterNode,
   told: (key: string) => string,
@@ -94,7 +94,7 @@ function describe(
   }
 }
 
-/** Other rules report what is down, and the main process itself reports a role process that is. */
+/** Merges the facts of a node's processes. Unreached peers that are down are left out, because other findings report them. */
 function factsOf(main: NodeFacts, parts: readonly ProcessCheck[], running: ReadonlySet<string>): NodeFacts {
   const { unreached = [], ...facts } = factsOfProcesses(
     main,
@@ -103,7 +103,7 @@ function factsOf(main: NodeFacts, parts: readonly ProcessCheck[], running: Reado
   return { ...facts, unreached: unreached.filter(({ name }) => running.has(name)) }
 }
 
-/** None for a Unix socket, and for a gossip entry without an address. */
+/** Parses an advertised URL. The result is empty for a Unix socket, and for a gossip entry without an address. */
 function advertisedOf(protocol: Advertised['protocol'], url: string): Advertised[] {
   const [, scheme = '', host, port] = /^(?!unix)([a-z_]+):\/\/\[?(.+?)\]?:(\d+)\/?$/i.exec(url) ?? []
   if (host === undefined) return []

@@ -12,7 +12,7 @@ export function damageOf({ scrubber, node }: Pick<WiredNode, 'scrubber' | 'node'
 }
 
 export function damageProblems({ scrub: { unrepaired }, incompleteGroups }: Damage): string[] {
-  // Group 0 reports itself.
+  // Group 0 is left out, because its own status has this problem.
   const groups = incompleteGroups.filter((group) => group !== 0)
   const problems: string[] = []
   if (groups.length > 0)

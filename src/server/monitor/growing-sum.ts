@@ -1,6 +1,6 @@
 /**
- * The sum of the counters of things that come and go, such as the replicas of a node. It keeps what those that have gone had
- * counted, because Prometheus takes a counter that falls for a restart, and its whole rest for an increase.
+ * The sum of the counters of things that come and go, such as the replicas of a node. It keeps the counts of those that have
+ * gone, because Prometheus takes a falling counter for a restart, and would count all that remains as an increase.
  */
 export class GrowingSum {
   readonly #seen = new WeakMap<object, number>()

@@ -1,4 +1,4 @@
-// What a node has tried, and what only a comparison with others shows: readiness, connections, restarts, its clock, its release.
+// The metrics of readiness, connections to peers, restarts, the clock, and the releases in the cluster.
 import { formatId } from '../../base/util/index.ts'
 import type { ClusterNode } from '../../cluster/nodes/index.ts'
 import type { ProcessRestarts } from '../checkup/index.ts'
@@ -10,11 +10,11 @@ import type { ServerStatus } from './status.ts'
 
 interface CheckResult {
   readonly check: string
-  /** Its line in /readyz. Undefined: it has passed. */
+  /** The check's line in /readyz. Undefined: it has passed. */
   readonly failure: string | undefined
 }
 
-/** A peer that has just started is connected by then. */
+/** A peer counts as unreached after this time, in which one that has just started gets connected. */
 export const unreachedMsMin = 5_000
 
 /** Runs the checks of /readyz, without counting them as a probe. A learner may be meant to stay one. */
@@ -54,12 +54,12 @@ export function restartFamily(
   )
 }
 
-/** A voter has no name until it has reached a leader. */
+/** Returns the node's name, or its id if it has none. A voter has no name until it has reached a leader. */
 export function shownName({ id, name }: Pick<ClusterNode, 'id' | 'name'>): string {
   return name || formatId(id)
 }
 
-/** Members that gossip has given up are left out: `quorate_member_state` has them. */
+/** Members that gossip takes for dead are left out: `quorate_member_state` shows them. */
 export function peerFamilies({ node, cluster }: WiredNode, { members }: ServerStatus['members']): Family[] {
   const running = members.filter(({ state }) => state === 'alive' || state === 'suspected')
   const unreached = node.peers.unreached(unreachedMsMin).flatMap(({ id, ms }) => {

@@ -3,7 +3,7 @@ import type { RedisServer } from '../../redis/server/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 import type { Reading } from './history.ts'
 
-/** Probes and the console itself call the other services. */
+/** The gRPC methods that count as etcd calls. The other services are left out, because probes and the console call them. */
 const etcdMethods = /^\/(etcdserverpb\.(KV|Lease|Watch)|v3lockpb\.\w+|v3electionpb\.\w+)\//
 
 /** The present counters of a node. */

@@ -27,7 +27,7 @@ interface Response {
 }
 
 const responseMsMax = 2_000
-/** All open consoles share the responses to requests of this age. */
+/** For this long, all open consoles share the responses to one round of requests. */
 const shareMs = 1_000
 
 /**

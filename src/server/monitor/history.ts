@@ -2,7 +2,7 @@ import type { Time, Timer } from '../../base/io/index.ts'
 import type { Counter, Gauge, Measure, NodeHistory } from '../console/index.ts'
 
 export interface Reading {
-  /** Totals since the start. One that is undefined counts nothing until it has two values in a row. */
+  /** Totals since the start. A sample has an increase of 0 if the counter is undefined at either of its ends. */
   readonly counters: Readonly<Record<Counter, number | undefined>>
   readonly gauges: Readonly<Record<Gauge, number>>
 }

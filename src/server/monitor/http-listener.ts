@@ -7,7 +7,7 @@ import { assert } from '../../base/util/index.ts'
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
 
 interface HttpLimits {
-  /** Of one address. Each takes a file descriptor, which the log needs too. */
+  /** The limit for one listener. Each connection takes a file descriptor, which the log needs too. */
   readonly connectionCountMax: number
   /** Time for the body of a request. */
   readonly bodyMs: number
@@ -30,7 +30,7 @@ export async function listenHttp(
   tls: TlsServer | undefined,
   { connectionCountMax, bodyMs }: HttpLimits = defaultLimits,
 ): Promise<{ stop(): Promise<void> }> {
-  // Node's own limit for a request has no exceptions.
+  // The time limit is applied here, because Node's own `requestTimeout` allows no exceptions for `keepOpen`.
   const server = createServer({ requestTimeout: 0, headersTimeout: headersMs }, (request, response) => {
     const timer = setTimeout(() => {
       if (!request.complete && !openRequests.has(request)) request.socket.destroy()

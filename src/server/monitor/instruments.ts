@@ -48,7 +48,7 @@ export class Histogram {
 export class Instruments {
   readonly storeCommitSeconds: Histogram = new Histogram(diskBuckets)
   leaderChanges = 0
-  /** One file can be reported several times. */
+  /** How often damage was logged. One file can be reported several times. */
   damageReports = 0
   peerReceivedBytes = 0
   peerSentBytes = 0

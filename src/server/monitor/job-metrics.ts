@@ -7,7 +7,7 @@ import type { JobReads } from '../../etcd/jobs/index.ts'
 import { isStalled } from '../job-reports/index.ts'
 import { type Family, gauge } from './metric-text.ts'
 
-/** The queues that have samples, and the further ones that a scrape looks at. */
+/** The most queues that have samples, and also how many further ones a scrape looks at. */
 const queueCountMax = 1_000
 const queuesPerSlice = 32
 

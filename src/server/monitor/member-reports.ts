@@ -29,7 +29,7 @@ const version = 1
 const reportRequest = Uint8Array.of(version, rpcKinds.report)
 /** A member without a response by then is shown as unreachable. */
 const responseMsMax = 900
-/** All open consoles share a report of this age. */
+/** For this long, all open consoles share one report. */
 const shareMs = 500
 
 const reportShape: JsonShape = {
@@ -138,7 +138,7 @@ export class MemberReports {
       uptimeSeconds,
       problems: raft.problems,
       alarms: alarms.filter(({ memberId }) => memberId === group.nodeId).map(({ kind }) => kind),
-      // The cause of a failure names the store, and this report is public.
+      // The cause of a failure is left out, because it names the store, and this report is public.
       ...(backup && {
         backup: {
           ...(backup.hasBackup && { ageSeconds: Math.floor(backup.ageMs / 1_000) }),

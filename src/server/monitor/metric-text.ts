@@ -13,7 +13,7 @@ export interface Family {
   readonly name: string
   readonly help: string
   readonly type: 'gauge' | 'counter' | 'histogram'
-  /** `histogramSamples` returns those of a histogram. */
+  /** For a histogram, `histogramSamples` builds these. */
   readonly samples: readonly (Sample & { readonly suffix?: '_bucket' | '_sum' | '_count' })[]
 }
 
@@ -40,7 +40,7 @@ export const gauge: NewFamily = familiesOf('gauge')
 export const counter: NewFamily = familiesOf('counter')
 export const histogram: NewFamily = familiesOf('histogram')
 
-/** The families without the samples that have such a label. Their totals stay. */
+/** Returns the families without the samples that have one of the `protectedLabels`. Their totals stay. */
 export function withoutNames(families: readonly Family[]): readonly Family[] {
   return families.map((family) => {
     const samples = family.samples.filter(({ labels }) => !protectedLabels.some((name) => name in labels))

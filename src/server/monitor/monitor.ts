@@ -90,12 +90,12 @@ export class ServerMonitor implements StatusSource {
     this.#scrapedMs = this.#startedMs
   }
 
-  /** Since the last request for the metrics, or the start. */
+  /** The time since the last request for the metrics, or since the start. */
   get unscrapedMs(): number {
     return this.#parts.wired.platform.time.monotonicMs() - this.#scrapedMs
   }
 
-  /** Since the start. */
+  /** How often a damaged file was reported since the start. */
   get damageReports(): number {
     return this.#parts.instruments.damageReports
   }
@@ -170,7 +170,7 @@ export class ServerMonitor implements StatusSource {
   async metrics(isForOperators: boolean): Promise<string> {
     const { platform, processes } = this.#parts.wired
     this.#scrapedMs = platform.time.monotonicMs()
-    // First, because Prometheus compares it with the start of its request.
+    // The clock is read first, because Prometheus compares it with the start of its request.
     const clock = clockFamily(platform.time.wallMs())
     const [families, readiness] = await Promise.all([
       this.#families(isForOperators).then((own) => this.#processes.withProcesses(own, isForOperators)),
@@ -190,7 +190,7 @@ export class ServerMonitor implements StatusSource {
     this.history.stop()
   }
 
-  /** Undefined while a snapshot replaces the state. */
+  /** Returns the number of live keys, or undefined while a snapshot replaces the state. */
   keyCount(): number | undefined {
     try {
       // The index knows the number, so the range needs one step.

@@ -62,7 +62,7 @@ export async function nodeFactsOf(
     ...(hasAlwaysWritableKeys && {
       alwaysWritable: { isAcknowledgedAlone: ['one', 1].includes(config.redisCopies.writes) },
     }),
-    // The remedy follows the last colon, and the rules have their own.
+    // The remedy after the last colon is cut off, because the rules of `checkup` have their own.
     inexactUses: (databases?.mode === 'always-writable' ? (wired.redis?.warnings ?? []) : [])
       .filter((warning) => warning !== databases?.conversion)
       .map((warning) => warning.replace(/: [^:]*$/, '')),

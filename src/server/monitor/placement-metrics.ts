@@ -1,7 +1,7 @@
 import type { WiredNode } from '../wiring/index.ts'
 import { counter, type Family, gauge } from './metric-text.ts'
 
-/** They ask no other node, so a scrape works without a majority. Only the leader of group 0 knows which moves wait. */
+/** These metrics ask no other node, so a scrape works without a majority. Only the leader of group 0 knows which moves wait. */
 export function placementFamilies({ controller, cluster, node }: WiredNode): readonly Family[] {
   const { groups, moves, isMeasured } = controller.localView()
   const own = [...cluster.replicas.all]

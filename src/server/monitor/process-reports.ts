@@ -8,7 +8,7 @@ interface ProcessReportsOptions {
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   processes(): readonly OwnProcess[]
   ownFamilies(isForOperators: boolean): Promise<readonly Family[]>
-  /** As plain JSON. */
+  /** Returns this process's status as plain JSON. */
   ownStatus(): unknown
 }
 
@@ -16,7 +16,7 @@ const subjects = { metrics: 0, metricsForOperators: 1, status: 2 } as const
 /** Within the ten seconds that Prometheus waits by default. */
 const responseMsMax = 3_000
 
-/** What a role process measures itself. All other metrics are about keys, the cluster or the shared budgets. */
+/** The metrics that a role process measures itself. All others are about keys, the cluster or the shared budgets. */
 const ownMetrics = [
   /^(?:process|os_fd|etcd_disk_wal)_/,
   /^quorate_(?:wal|loop_lag|node|moved|damage|scrub|unrepaired|incomplete|peer|abandoned|oidc|tls)_/,
@@ -72,7 +72,7 @@ export class ProcessReports {
     ]
   }
 
-  /** By name, with null for a process that does not respond. Undefined: there are no role processes. */
+  /** Returns the status of each role process by name, null if it does not respond. Undefined: there are no role processes. */
   async statuses(): Promise<Readonly<Record<string, unknown>> | undefined> {
     const responses = await this.#askAll(subjects.status)
     if (responses.length === 0) return undefined

@@ -3,7 +3,7 @@ import { syncCountMin } from '../checkup/index.ts'
 
 const periodMs = 30_000
 
-/** The durations of the last one to two periods of log writes. A period goes on until it has enough writes to judge. */
+/** A histogram of the log's sync times in the last one to two periods. A period goes on until it has enough writes to judge. */
 export class RecentSyncs {
   readonly #time: Time
   readonly #counts: () => readonly number[]

@@ -18,7 +18,7 @@ interface Response {
   readonly replicas: readonly CheckedReplica[]
 }
 
-/** As for /readyz. */
+/** The time limit of the read, as for /readyz. */
 const readMsMax = 2_000
 const responseMsMax = 5_000
 
@@ -35,7 +35,7 @@ export function serveReplicaChecks(wired: WiredNode): void {
   })
 }
 
-/** Those of all processes of the member that respond. Undefined if its main process does not. */
+/** Returns the replicas of all processes of the member that respond. Undefined if its main process does not. */
 export async function replicasOf(wired: WiredNode, member: NodeId): Promise<CheckedReplica[] | undefined> {
   const responses = await Promise.all(wired.cluster.nodes.processesOf(member).map((id) => ask(wired, id)))
   return responses[0] && responses.flatMap((response) => response?.replicas ?? [])

@@ -85,7 +85,7 @@ async function respond(
 }
 
 async function statusWithPlacement(source: StatusSource): Promise<object> {
-  // It may take a moment, and the status should not be that old.
+  // The status is read last, because these calls may take a moment.
   const [placement, processes] = await Promise.all([source.placement(), source.processStatuses?.()])
   return { ...source.status(), placement, ...(processes && { processes }) }
 }

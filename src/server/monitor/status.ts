@@ -13,7 +13,7 @@ export interface ServerStatus {
   readonly name: string
   readonly clusterId: bigint
   readonly memberId: bigint
-  /** That of etcd's API. */
+  /** The version of etcd's API. */
   readonly version: string
   /** The release of this node. `members` has the entries `version` and `commit` of every node. */
   readonly quorateVersion: string
@@ -29,8 +29,7 @@ export interface ServerStatus {
   readonly scrub?: ScrubStatus
   /** Groups whose log on this node may lack entries after damage. */
   readonly incompleteGroups?: readonly number[]
-  /** In bytes. `quota` 0: no quota. */
-  /** `used` is what counts against `quota`, so it leaves out free pages and jobs. */
+  /** Sizes in bytes. `used` counts against `quota`, and leaves out free pages and jobs. `quota` 0: no quota. */
   readonly store: { readonly total: number; readonly used: number; readonly quota: number }
   readonly core: {
     readonly revision: number
@@ -52,7 +51,7 @@ export interface ServerStatus {
   readonly loopLagMs: LoopLag
   readonly memory: { readonly residentBytes: number; readonly heapUsedBytes: number }
   readonly budget: BudgetStatus
-  /** Why this node gives up its leaderships, if others are well. */
+  /** Why this node is degraded, and gives up its leaderships if others are healthy. */
   readonly sickness: readonly SickCause[]
   readonly uptimeSeconds: number
   /** How this member sees all others. */

@@ -7,7 +7,7 @@ import type { HttpHandler } from './http-listener.ts'
 
 interface ProbedNode {
   readonly time: Time
-  /** As the cluster knows it. */
+  /** Returns the node's name as the cluster knows it. */
   name(): string
   /** Undefined while the node starts. */
   checkUp(): Promise<Pick<Checkup, 'nodes'>> | undefined
@@ -34,7 +34,7 @@ export function withStopProbe(other: HttpHandler, node: ProbedNode): HttpHandler
   }
 }
 
-/** Resolves with those that are left after the wait. */
+/** Waits up to `waitMs` for the node to become stoppable, and resolves with the obstacles that are left. */
 async function awaitNoObstacles(
   node: ProbedNode,
   waitMs: number,

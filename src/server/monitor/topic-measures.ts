@@ -39,17 +39,17 @@ export interface CommittedOffset {
 /** The input of the metrics for topics. */
 export interface MeasuredTopics {
   readonly traffic: ReadonlyMap<string, TrafficCounts>
-  /** Also of deleted topics. */
+  /** The sum over all topics, including deleted ones. */
   readonly trafficTotal: TrafficCounts
   readonly counts: TopicCounts
   /** Partitions that this member leads. */
   readonly offsets: readonly PartitionOffsets[]
   /** The share groups in partitions that this member leads, and the consumer groups that it coordinates. */
   readonly lags: readonly ConsumerLag[]
-  /** Of the consumer groups that this member coordinates, also where their lag is not known. */
+  /** The offsets of the consumer groups that this member coordinates, also where their lag is not known. */
   readonly committed: readonly CommittedOffset[]
   readonly shareWork: readonly ShareWork[]
-  /** Also of deleted share groups. Undefined during the start. */
+  /** The sum over all share groups, including deleted ones. Undefined during the start. */
   readonly shareTotal: ShareWork['counts'] | undefined
   /** Undefined if this member serves no Kafka clients. */
   readonly kafka: Readonly<KafkaCounts> | undefined
@@ -59,14 +59,14 @@ export interface MeasuredTopics {
 export interface TopicCounts {
   readonly topics: number
   readonly partitions: number
-  /** In the coordinators of which this node has a replica. */
+  /** The groups with offsets in the coordinators of which this node has a replica. */
   readonly consumerGroups: number
   readonly kafkaConnections: number
   /** Batches that producers retried and that were not stored again. */
   readonly duplicateBatches: number
   /** Files of this node in which damage was found since its start. */
   readonly damagedSegments: number
-  /** Of backups, in the replicas of this node. */
+  /** The holds of backups in the replicas of this node, and the bytes that they keep. */
   readonly holds: number
   readonly heldBytes: number
 }
@@ -163,7 +163,10 @@ export class TopicMeasures {
     return committed
   }
 
-  /** The ends of partitions that other members lead may be slightly behind. One whose leader is silent is left out. */
+  /**
+   * Returns the lag of each committed offset. The end of a partition that another member leads may be slightly behind, and a
+   * partition whose leader is silent is left out.
+   */
   async #readLags(
     topics: readonly Topic[],
     all: readonly CommittedOffset[],

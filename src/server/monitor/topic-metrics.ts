@@ -11,7 +11,7 @@ import type { ConsumerLag, MeasuredTopics, PartitionOffsets } from './topic-meas
  * runs.
  */
 const samplesMax = 1_000
-/** As Kafka writes them. */
+/** The types of acknowledgement, each with Kafka's spelling for the label. */
 const ackTypes = [
   ['accept', 'Accept'],
   ['release', 'Release'],
@@ -138,7 +138,7 @@ function requestFamilies({ kafka }: MeasuredTopics): readonly Family[] {
   ]
 }
 
-/** Kafka's names where it has the same number. */
+/** The metrics of share groups. They have Kafka's names where Kafka has the same measure. */
 function shareFamilies({ lags, shareWork, shareTotal }: MeasuredTopics): readonly Family[] {
   const held = lags.filter((lag) => lag.held !== undefined)
   // Each group has one sample for each type of acknowledgement.
@@ -235,7 +235,7 @@ export function webhookProblemFamily(problems: ReadonlyMap<string, string | unde
   )
 }
 
-/** The lag of a webhook is that of its consumer group. */
+/** A webhook has no metric for its lag here, because its consumer group has one. */
 export function webhookFamilies(counts: ReadonlyMap<string, Readonly<WebhookCounts>>): readonly Family[] {
   if (counts.size === 0) return []
   const family = (
