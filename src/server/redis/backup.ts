@@ -19,9 +19,9 @@ import { modeRecordName } from '../redis-mode/index.ts'
 import { readRecord, recordMsMax } from './mode-calls.ts'
 
 export interface ImageSummary {
-  /** In databases 0 to 15 and in the shards, when their images ended. */
+  /** The keys in the consistent databases and in the shards, when their images ended. */
   readonly keyCount: number
-  /** Their images come first, in this order. */
+  /** The shards, whose images come first, in this order. */
   readonly shards?: readonly SavedShard[]
   /** No image of the unsharded databases follows. */
   readonly hasOnlyShards?: boolean
@@ -51,8 +51,9 @@ const savedEntries = [modeRecordName, settingsName]
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
 /**
- * The always-writable data of the cluster, and then images of the shards and of the consistent databases, unless their
- * groups are `offline`. Errors: `cluster-unhealthy`, `unimplemented` for a caller that knows no images, those of a read barrier.
+ * Yields the always-writable data of the cluster, and then images of the shards and of the consistent databases, unless their
+ * groups are `offline`. Errors: `cluster-unhealthy`, `unimplemented` if images are needed but not accepted, those of a read
+ * barrier.
  */
 export async function* backUpRedis(
   { catalog, consistent, sharded, collect }: BackupSources,
@@ -95,7 +96,7 @@ export function imageSummaryOf(
   return { keyCount, ...(shards.length > 0 && { shards, hasOnlyShards: counts === undefined }) }
 }
 
-/** The mode of database 0. After a flip, the nodes drop the always-writable data, so call `confirm` after reading that. */
+/** Returns the mode of database 0. A conversion drops the always-writable data, so call `confirm` after reading that data. */
 export async function savedMode(
   catalog: Catalog,
 ): Promise<{ readonly isConsistent: boolean; confirm(): Promise<void> }> {
@@ -146,7 +147,7 @@ export function imagesIn(
   }))
 }
 
-/** Unlike `take`, it leaves the iterator open. */
+/** Yields the next `count` chunks. Unlike `take`, it leaves the iterator open. */
 function* nextOf(chunks: Iterator<Uint8Array, void, void>, count: number): Iterable<Uint8Array> {
   for (let left = count; left > 0; left--) {
     const { done, value } = chunks.next()

@@ -38,13 +38,13 @@ interface ConverterOptions {
 
 /** One term of this node as the leader of the consistent databases. */
 interface Term {
-  /** Resolves with true when the change is committed. It does nothing after the term. */
+  /** Runs `work` on the dataset, and resolves with true when that is committed. After the term, it does nothing. */
   change(work: (dataset: Dataset) => Steps<void>): Promise<boolean>
 }
 
 /** A round may wait for a conditional write, which takes up to five seconds. */
 const roundMsMax = 8_000
-/** One change of the consistent database copies about so much. */
+/** One change of the consistent database copies up to about this many bytes, in at most this many steps. */
 const [changeBytes, changeStepsMax] = [1024 * 1024, 4_096]
 
 /**
@@ -86,7 +86,7 @@ export class Converter {
       const obstacle = obstacleOf(record, survey)
       if (obstacle === undefined) return await this.#attempt(term, record, version)
       this.#progress = `waits, because ${obstacle}`
-      // An earlier leader has left the nodes fenced.
+      // An earlier leader has left the nodes fenced, so its attempt is aborted.
       if (record.isConverting === true) await this.#abort(term, record, version)
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -121,7 +121,7 @@ export class Converter {
     }
   }
 
-  /** The copy is deleted only after the commit: a flip with an unknown outcome makes that fail. */
+  /** Ends an attempt. The copy is deleted only after the commit, which fails if a flip with an unknown outcome has happened. */
   async #abort(term: Term, { mode }: ModeRecord, version: number): Promise<void> {
     await this.#commit({ mode }, version)
     await change(term, flush)
@@ -136,7 +136,7 @@ export class Converter {
     return this.#options.catalog.commit([change], { timeoutMs: recordMsMax })
   }
 
-  /** Error `cluster-unhealthy`: a node has not done it. */
+  /** Sends one round to all nodes. Error `cluster-unhealthy`: a node has not completed it. */
   async #round(request: ModeRequest): Promise<readonly ModeResponse[]> {
     this.#note(request)
     const responses = await this.#askAll(request, roundMsMax)
@@ -149,7 +149,7 @@ export class Converter {
     return askNodes(this.#options, this.#options.nodes.list().ids, request, timeoutMs)
   }
 
-  /** Resolves with the number of keys. */
+  /** Copies the always-writable data into the consistent database 0, and resolves with the number of keys. */
   async #copy(term: Term): Promise<number> {
     const { time, budget, collect } = this.#options
     let keyCount = 0
@@ -205,7 +205,7 @@ function flush(dataset: Dataset): Steps<void> {
   return dataset.keyspace(0).flush()
 }
 
-/** Error `cluster-unhealthy`: the last writes of a node may be missing. */
+/** Yields the updates of all nodes. Error `cluster-unhealthy`: the last writes of a node may be missing. */
 async function* completePieces(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Array, void, void> {
   for await (const { updates, summary } of parts) {
     if (summary === '') yield updates

@@ -41,7 +41,7 @@ interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'
   readonly catalog: Catalog
   readonly controller: Pick<PlacementControl, 'newGroups'>
   readonly server: RedisServer
-  /** That of the sharded database. */
+  /** The server of the sharded database. */
   readonly clusterServer: RedisServer
   readonly isDataMember: boolean
   readonly isRoleProcess: boolean
@@ -59,7 +59,7 @@ interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'
 }
 
 export interface DatabasesStatus {
-  /** Of database 0. */
+  /** The mode of database 0. */
   readonly mode: RedisMode
   /** The cluster may be new, and no majority has recorded the mode yet. Requests for database 0 wait. */
   readonly isUndecided?: boolean
@@ -72,11 +72,11 @@ export interface DatabasesStatus {
   /** This node's replica of the consistent databases. */
   readonly group?: Pick<GroupStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex' | 'appliedIndex'> & {
     readonly leader: NodeId
-    /** Of the last entry. With `lastIndex`, it shows which member has the newest log. */
+    /** The term of the last entry. With `lastIndex`, it shows which member has the newest log. */
     readonly lastTerm: number | undefined
-    /** For each database from 0 to 15. */
+    /** The number of keys in each database from 0 to 15. */
     readonly keys: readonly number[]
-    /** An estimate of their memory. */
+    /** An estimate of the memory of all databases. */
     readonly bytes: number
   }
 }
@@ -164,7 +164,7 @@ export class Databases {
     const { rpc } = this.#options
     this.replica.handleRpcs()
     rpc.handle(rpcKinds.redisMode, (bytes) => this.#keeper.handle(bytes))
-    // No RPC will open it, and the log of a group that does not run is never released.
+    // The old replica is opened to retire it. No RPC will open it, and the log of a group that does not run is never released.
     if (this.#hasOldLog && this.#keeper.isConsistent) void this.replica.open()
     this.#markIfConsistent()
     this.#keeper.start()
@@ -179,12 +179,12 @@ export class Databases {
     this.sharded.stop()
   }
 
-  /** This node is new, and replies to the clients of database 0 with `LOADING`. */
+  /** Whether this node is new, and replies to the clients of database 0 with `LOADING`. */
   get isLoading(): boolean {
     return !this.#keeper.isConsistent && this.replica.data?.isLoading() === true
   }
 
-  /** It does that, or holds all their requests although the cluster has its mode. */
+  /** Whether this node is loading, or holds all requests for database 0 although the cluster has its mode. */
   get isStarting(): boolean {
     const { isConsistent, isUndecided, fence } = this.#keeper
     return this.isLoading || (!isConsistent && !isUndecided && fence === 'all')
@@ -244,10 +244,10 @@ export class Databases {
     return { ...status, group: { role, term, leader, ...log, keys, bytes } }
   }
 
-  /** For operators, with the next steps. */
+  /** The problems of the Redis data, as texts for operators with the next steps. */
   get problems(): readonly string[] {
     const { contradiction, isConsistent } = this.#keeper
-    // Group 0 reports those of the disk.
+    // Problems of the disk are left out, because group 0 reports them.
     const ofGroup = (this.consistent.hasReplica ? this.consistent.group : undefined)
       ?.status()
       .problems.filter(
@@ -262,7 +262,7 @@ export class Databases {
     ]
   }
 
-  /** They say nothing about the health of the node. */
+  /** Warnings for operators. Unlike `problems`, they say nothing about the health of the node. */
   get warnings(): readonly string[] {
     const { conversion, isConsistent } = this.#keeper
     const ignored = alwaysWritableFlagOf(this.#options)
@@ -283,7 +283,7 @@ export class Databases {
     return withFlushAll(store, () => (keeper.isConsistent ? undefined : this.#options.flushDatabaseZero()))
   }
 
-  /** Undefined if no client has used the consistent databases. */
+  /** Runs FLUSHALL in the consistent databases, and returns its reply. Undefined if no client has used them. */
   async #flushConsistent(): Promise<Reply | undefined> {
     const { consistent } = this
     if (!consistent.exists) {
@@ -301,7 +301,10 @@ export class Databases {
     return reply
   }
 
-  /** A request is passed on once, so that it cannot circle between nodes that disagree about the leader. */
+  /**
+   * Asks the leader for a conversion, and returns its progress. A request is passed on only once, so that it cannot circle
+   * between nodes that disagree about the leader.
+   */
   async #convert(mayPassOn: boolean): Promise<string> {
     const { consistent } = this
     await consistent.open()
@@ -313,7 +316,7 @@ export class Databases {
     return (await askNode(this.#options.rpc, leader, 'attempt', recordMsMax)).progress ?? ''
   }
 
-  /** Tells the supervisor's next start. Without the mark, the Redis port only stays in the main process. */
+  /** Leaves a mark for the supervisor's next start. If that fails, the Redis port merely stays in the main process. */
   #markIfConsistent(): void {
     const { processes = [], disk, dataDirectory, node } = this.#options
     if (processes.length === 0 || !this.#keeper.isConsistent || this.#keeper.isStopped) return

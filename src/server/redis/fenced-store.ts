@@ -26,7 +26,10 @@ interface FencedStoreOptions {
 /** How long a request waits at the fence. */
 const waitMsMax = 30_000
 
-/** The first store of a client of the always-writable database. It holds requests at the fence, and moves them at the flip. */
+/**
+ * The outermost store of a client of the always-writable database. It holds requests while the node is fenced for a conversion,
+ * and runs them in the consistent database once the mode has flipped.
+ */
 export class FencedStore implements Store {
   readonly #options: FencedStoreOptions
   readonly #client: Client
@@ -94,7 +97,10 @@ export class FencedStore implements Store {
     return [{ error: `TRYAGAIN Nothing was changed: ${cause}` }]
   }
 
-  /** The old database is frozen before the flip, so the request that stays blocked there takes nothing. */
+  /**
+   * Waits for a blocking command, and repeats it after a flip. The old database is frozen by then, so its copy there takes
+   * nothing.
+   */
   async #whileBlocked(batch: Batch, replies: Promise<readonly Reply[]>): Promise<readonly Reply[]> {
     const ready = await this.#until(() => this.#options.keeper.isConsistent, replies)
     return ready === undefined || ready[0] === frozenReply ? this.#retry(batch) : ready

@@ -10,10 +10,10 @@ import {
   type Request,
 } from '../../redis/server/index.ts'
 
-/** Undefined: the other mode is not in use. */
+/** Empties the databases of the other mode, and returns the reply. Undefined: that mode is not in use. */
 export type FlushOthers = () => Promise<Reply | undefined> | undefined
 
-/** For a script, that is known when it has run. */
+/** Whether the batch has FLUSHALL. For a script that calls it, this is true only after the script has run. */
 export function hasFlushAll({ requests }: Batch): boolean {
   for (const request of requests) if (flushesAll(request)) return true
   return false
@@ -23,7 +23,7 @@ export function hasScript({ requests }: Batch): boolean {
   return requests.some(({ command }) => command.kind === 'script')
 }
 
-/** A batch with FLUSHALL travels alone, so that the later requests of its pipeline find all databases empty. */
+/** Wraps a store so that FLUSHALL empties the other mode, too. Its batch runs alone, so later requests find all empty. */
 export function withFlushAll(store: ConsistentStore, flushOthers: FlushOthers): ConsistentStore {
   return {
     unwatch: () => store.unwatch(),

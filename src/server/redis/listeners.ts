@@ -5,7 +5,7 @@ import type { RedisServer } from '../../redis/server/index.ts'
 /** A port whose address the nodes tell their clients. */
 export interface AdvertisedPort {
   readonly addresses: readonly Address[]
-  /** An address in use is an error. */
+  /** Whether an address in use is an error. */
   readonly isRequired: boolean
   /** Port 0 stands for that of the first listener. */
   readonly advertised: Address

@@ -4,9 +4,9 @@ import type { RedisAccess } from '../../redis/server/index.ts'
 import { RequestLimit, requestText } from './program-requests.ts'
 import { type LocalReply, readReply } from './reply-reader.ts'
 
-/** Half of a surrogate pair: no name in UTF-8 decodes to it, so neither a password nor a certificate leads to this user. */
+/** The user of the embedding program. No UTF-8 decodes to half of a surrogate pair, so no login leads to this name. */
 const programUser = 'program\ud800'
-/** Each request has a connection, so that one that waits for other nodes delays no other. They count as those of clients. */
+/** Each request has its own connection, so that a waiting one delays no other. These count as connections of clients. */
 const connectionCountMax = 64
 
 /** `access` with one more user, who may do everything: the program that embeds this node. */

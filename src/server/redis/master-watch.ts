@@ -21,7 +21,7 @@ interface MasterWatchOptions {
 
 const tickMs = 100
 const ticksPerAsking = 5
-/** By then, gossip has brought the addresses of all nodes. */
+/** For this many ticks after the start, it asks the others for their addresses. By then, gossip has brought them all. */
 const startTicks = 100
 
 /** Follows the leader of the consistent databases, and announces each change. */
@@ -82,7 +82,7 @@ export class MasterWatch implements Sentinel {
     const { self, number, location } = consistent.routes
     const { leader, term } = location
     const isLed = leader !== noNode && isReachable(leader)
-    // The cached health could call a new leader down, and clients would be sent to another node.
+    // Reachability is read anew: the cached health could call a new leader down, and send clients to another node.
     const usable = ({ all }: Endpoints): readonly Endpoint[] =>
       [...all.values()].filter(isUsable).map((node) => ({ ...node, isUp: isReachable(node.id) }))
     return {

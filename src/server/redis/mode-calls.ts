@@ -13,7 +13,7 @@ import {
   type SurveyedNode,
 } from '../redis-mode/index.ts'
 
-/** For a linearizable read or a commit of the record. */
+/** The time limit for a linearizable read or a commit of the mode record. */
 export const recordMsMax = 5_000
 export const surveyMsMax = 2_000
 
@@ -49,7 +49,7 @@ export function askNodes(
   return Promise.all(ids.map(ask))
 }
 
-/** Completes "member n1 ...". */
+/** Returns a text that completes the sentence "member n1 ...". */
 function describeFailure(error: unknown): string {
   if (!isQuorateError(error)) throw error
   if (error.code === 'unimplemented') return 'is starting'

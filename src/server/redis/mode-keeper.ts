@@ -22,7 +22,7 @@ import { decideMode, respondToSurvey, type SurveyOptions } from './mode-survey.t
 
 interface ModeKeeperOptions extends SurveyOptions {
   readonly isDataMember: boolean
-  /** Its member's always-writable data is in the main process, so it stays fenced. */
+  /** A role process stays fenced, because its member's always-writable data is in the main process. */
   readonly isRoleProcess: boolean
   readonly disk: Disk
   readonly dataDirectory: string
@@ -41,18 +41,18 @@ export interface StartMarks {
 
 const mark = 'redis-fenced'
 const [pollMsMin, pollMsMax] = [20, 500]
-/** etcd's tools wait five seconds for the whole addition of a member. */
+/** How long adding a member waits for a conversion. etcd's tools wait five seconds for the whole addition. */
 const growthMsMax = 4_000
-/** A conversion that waits says so this often, and not at once: the members of a cluster rarely start together. */
+/** A waiting conversion is logged after a delay, because members rarely start together, and then at this interval. */
 const [logDelayMs, logIntervalMs] = [5_000, 10 * 60_000]
 
 /** Follows the mode of database 0 on this node: its fence, its part in an attempt, and the conversion that it asks for. */
 export class ModeKeeper {
-  /** It never becomes false again. */
+  /** Whether database 0 is consistent. It never becomes false again. */
   isConsistent = false
   fence: Fence
   isStopped = false
-  /** Each is called when one of these, or the record, has changed. */
+  /** Each is called when `isConsistent`, `fence`, `isStopped` or the record has changed. */
   readonly listeners: Set<() => void> = new Set()
   readonly #options: ModeKeeperOptions
   readonly #stopFollowing: () => void
@@ -94,7 +94,10 @@ export class ModeKeeper {
     for (const listener of this.listeners) listener()
   }
 
-  /** Must resolve before the replica is opened, after which the node no longer counts as new. True: the replica opens frozen. */
+  /**
+   * Stores the fence on disk, and returns whether the replica must open frozen. It must resolve before the replica is opened,
+   * after which the node does not count as new.
+   */
   async keepFence(): Promise<boolean> {
     if (this.fence !== 'none') await this.#setMark()
     return this.fence !== 'none' || this.isConsistent
@@ -129,7 +132,7 @@ export class ModeKeeper {
     )
   }
 
-  /** The flag contradicts a record that this node has learnt after its start. */
+  /** Why the flag contradicts the record, if it does. This node may have learnt the record only after its start. */
   get contradiction(): string | undefined {
     return contradictionOf(this.#options.redisMode, this.#record)
   }
@@ -199,7 +202,7 @@ export class ModeKeeper {
     return this.#options.catalog.get(modeRecordName) !== undefined
   }
 
-  /** The mark stays: after a restart, the local catalog can be behind. */
+  /** Takes the mode from a record. The fence's mark stays after a flip: after a restart, the local catalog can be behind. */
   #follow({ mode }: ModeRecord): void {
     if (this.isConsistent) return
     this.isConsistent = mode === 'consistent'
@@ -254,13 +257,13 @@ export class ModeKeeper {
   async #step(): Promise<void> {
     const { node, isDataMember } = this.#options
     const roundCount = this.#roundCount
-    // From then on, every later attempt knows this node.
+    // Once this node is published in the cluster, every later attempt includes it.
     if (!isDataMember) await node.published({ timeoutMs: recordMsMax })
     const { record } = await this.#askCore('read')
     this.#follow(record ?? {})
     if (this.isConsistent) return
     if (this.fence !== 'none') await this.#inTurn(() => this.#liftFence(record, roundCount))
-    // The leader that began the attempt may be gone.
+    // A running attempt is always requested again, because the leader that began it may be gone.
     if (record?.isConverting !== true) {
       if (!this.#wantsConversion) return
       // The core nodes make the first record.

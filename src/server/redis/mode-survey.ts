@@ -29,7 +29,7 @@ export interface SurveyOptions extends ModeFlags {
   copiedBytes(): number | undefined
 }
 
-/** A new cluster serves that much later if a member hangs. */
+/** The time limit of the first survey. It is short, because a new cluster serves that much later if a member hangs. */
 const firstSurveyMsMax = 500
 
 /** `isNew`: no earlier run has opened the replica. Errors: those of `LazyReplica.open`. */
@@ -57,7 +57,7 @@ export async function respondToSurvey(
   }
 }
 
-/** `data` is undefined if the node has not served any. */
+/** Returns why this node keeps the always-writable mode, if it does. `data` is undefined if the node has not served any. */
 async function choiceOf(options: SurveyOptions, data: RedisData | undefined): Promise<string | undefined> {
   const flag = choosingFlagOf(options)
   if (flag !== undefined) return `runs with ${flag}`
@@ -76,7 +76,7 @@ export async function decideMode(
 ): Promise<'decided' | { readonly obstacle: string | undefined }> {
   const { catalog, nodes, logger } = options
   const { record, version: expected } = readRecord(catalog)
-  // A role process has no always-writable data, and may still be starting.
+  // The first survey leaves out role processes, which have no always-writable data and may still be starting.
   const survey = await (expected === 0
     ? askNodes(options, nodes.listMembers().ids, 'survey', firstSurveyMsMax)
     : askNodes(options, nodes.list().ids, 'survey', surveyMsMax))

@@ -19,14 +19,14 @@ import { changesOfSettings } from './settings-changes.ts'
 export interface ServedRedis {
   readonly addresses: readonly Address[]
   readonly sentinelAddresses: readonly Address[]
-  /** Undefined if this node serves none. */
+  /** The server of databases 0 to 15. Undefined if this node has no address for Redis clients. */
   readonly clients: RedisServer | undefined
-  /** Also those without an address. */
+  /** Both servers, even if they have no address. */
   readonly servers: { readonly numbered: RedisServer; readonly sharded: RedisServer }
   readonly databases: Databases
   /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
-  /** The data stays open for other nodes and for backups. */
+  /** Stops serving clients. The data stays open for other nodes and for backups. */
   stopClients(): Promise<unknown>
   stop(): Promise<void>
 }
@@ -34,13 +34,13 @@ export interface ServedRedis {
 interface RedisConfig extends ReplicaConfig {
   readonly dataDirectory: string
   readonly redisAddresses: readonly Address[]
-  /** An address in use is an error. */
+  /** Whether an address in use is an error. */
   readonly isRedisRequired: boolean
   readonly redisCluster?: AdvertisedPort | undefined
   readonly redisSentinel?: SentinelConfig | undefined
   readonly redisMode?: RedisMode | undefined
   readonly redisSettings?: RedisServerOptions['settings']
-  /** Scripts must end before an election begins. */
+  /** The election timeout. Scripts must end before an election begins. */
   readonly electionMs: number
 }
 

@@ -18,7 +18,7 @@ export interface SentinelConfig {
   /** Undefined: this node has no Sentinel port. */
   readonly port: AdvertisedPort | undefined
   readonly name: string
-  /** While access control is on. */
+  /** Whether clients must log in at this port while access control is on. */
   readonly needsLogin: boolean
   /** What this node calls itself at its Redis port while another one is the master. */
   readonly followerRole: 'master' | 'replica'
@@ -32,12 +32,12 @@ interface SentinelParts extends Pick<Cluster, 'gossip' | 'nodes' | 'rpc' | 'dire
 
 type Environment = RedisServerOptions & Networks
 
-/** Its requests and replies are short. */
+/** A low limit for the buffers of the Sentinel server, whose requests and replies are short. */
 const heldBytesMax = 16 * 1024 * 1024
 
 /** This node's part in the discovery of the master. Even without a port, it tells the other nodes its Redis address. */
 export class NodeSentinel {
-  /** Where it listens. */
+  /** The addresses that the Sentinel listens on. */
   addresses: readonly Address[] = []
   readonly #config: SentinelConfig | undefined
   readonly #environment: Environment
@@ -73,7 +73,7 @@ export class NodeSentinel {
     return master?.id === self ? undefined : master
   }
 
-  /** A node that has lost its Redis port to another program takes no optional one here. Errors: those of `listen`. */
+  /** Starts the Sentinel. An optional port stays closed if the node serves no Redis clients. Errors: those of `listen`. */
   async start(servesRedis: boolean): Promise<void> {
     const { port, needsLogin = true, followerRole } = this.#config ?? {}
     if (port !== undefined && (servesRedis || port.isRequired)) await this.#listen(port, needsLogin)

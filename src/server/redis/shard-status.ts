@@ -4,17 +4,17 @@ import type { ShardedRedis } from '../../redis-raft/sharded/index.ts'
 import { groupProblems } from '../../replication/groups/index.ts'
 
 export interface ShardsStatus {
-  /** In the cluster. */
+  /** The number of shards in the cluster. */
   readonly count: number
   readonly leaderlessCount: number
-  /** On this node. */
+  /** The number of replicas on this node. */
   readonly replicaCount: number
   readonly ledCount: number
-  /** In the shards that it leads. */
+  /** The keys in the shards that this node leads. */
   readonly keyCount: number
-  /** An estimate of the memory of its replicas. */
+  /** An estimate of the memory of this node's replicas. */
   readonly bytes: number
-  /** Of the clients at its port. */
+  /** The open connections at this node's port for the sharded database. */
   readonly connections: number
   readonly commands: number
 }
@@ -54,7 +54,7 @@ export function failuresOfShards({ held }: ShardedRedis): readonly string[] {
   )
 }
 
-/** Group 0 reports those of the disk. */
+/** Returns the problems of this node's shards, except those of the disk, which group 0 reports. */
 export function problemsOfShards(sharded: ShardedRedis): readonly string[] {
   const ofGroups = [...sharded.held].flatMap(({ number, hasReplica, group }) =>
     (hasReplica ? (group?.status().problems ?? []) : [])
