@@ -6,7 +6,7 @@
  *
  * Terms
  * - record: the catalog entry with the mode.
- * - survey: the question to all nodes about their flags, their data and their room.
+ * - survey: a request to all nodes for their flags, their data and their room.
  * - fence: what a node holds back from its clients during a conversion. It survives a restart.
  * - attempt: one run of the conversion by the leader of the consistent databases. It ends in one commit of the record, which
  *   either flips the mode or aborts.

@@ -24,9 +24,9 @@ export interface ModeResponse {
   readonly isUnused?: boolean
   /** To `survey`: the node is not one of the first members. */
   readonly hasJoined?: boolean
-  /** To `survey`: the memory of its replica. Older releases leave it out. */
+  /** To `survey`: the size of the node's replica in memory. Older releases leave it out. */
   readonly dataBytes?: number
-  /** To `survey`: its room for the copy, if it would get one. */
+  /** To `survey`: the node's room for the consistent copy, if it would get one. */
   readonly spare?: { readonly memoryBytes: number; readonly diskBytes?: number | undefined } | undefined
   /** To `settle`: the replica has no data. */
   readonly isEmpty?: boolean
@@ -36,7 +36,7 @@ export interface ModeResponse {
   readonly record?: ModeRecord | undefined
 }
 
-/** Both are JSON. */
+/** Requests and responses are both JSON. */
 export function encodeModeMessage(message: ModeRequest | ModeResponse): Uint8Array {
   return utf8Encode(JSON.stringify(message))
 }

@@ -45,14 +45,15 @@ export function choosingFlagOf(flags: ModeFlags): string | undefined {
   return flags.redisMode === 'always-writable' ? '--redis-mode always-writable' : undefined
 }
 
-/** The mode in the local catalog does not count: after a start it can be behind, and the mode may have flipped meanwhile. */
+/** Returns the fence with which a node starts. It ignores the mode in the local catalog, which can be behind after a start. */
 export function fenceAtStart({ flag, hasMark, isNew, hasJoined, hasRecord }: StartFacts): Fence {
   return hasMark || (isNew && (hasJoined || !hasRecord || flag === 'consistent')) ? 'all' : 'none'
 }
 
 /**
- * `record` comes from a linearizable read that began after the fence was set. Without one, the cluster may be new. A node that
- * is told to be consistent serves the other mode meanwhile only if it has such data.
+ * Whether the node may serve always-writable requests. `record` comes from a linearizable read that began after the fence was
+ * set. Without a record, the cluster may be new. A node with `--redis-mode consistent` serves the other mode only if it has such
+ * data.
  */
 export function mayLiftFence(
   record: ModeRecord | undefined,

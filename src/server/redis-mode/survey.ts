@@ -5,7 +5,7 @@ import type { ModeRecord } from './record.ts'
 export interface SurveyedNode {
   readonly name: string
   readonly isVoter: boolean
-  /** A string says why there is none, and completes "member n1 ...". */
+  /** The response, or a text that says why there is none and completes "member n1 ...". */
   readonly response: ModeResponse | string
 }
 
@@ -77,7 +77,7 @@ function failuresOf(survey: readonly SurveyedNode[]): string[] {
   )
 }
 
-/** `--redis-mode consistent` on one node overrides all choices except the opposite flag. */
+/** Returns why nodes keep the always-writable mode. `--redis-mode consistent` on one node overrides all but the opposite flag. */
 function choicesOf(responders: readonly Responder[]): string[] {
   const isOrdered = responders.some(({ flag }) => flag === 'consistent')
   return responders.flatMap(({ name, flag, choice }) => {
@@ -86,7 +86,7 @@ function choicesOf(responders: readonly Responder[]): string[] {
   })
 }
 
-/** The largest replica stands for the data. Sharded data is larger, and then the copy itself finds the shortage. */
+/** Names the nodes without room for a copy of the largest replica. Sharded data is larger; then the copy finds the shortage. */
 function shortagesOf(responders: readonly Responder[]): string[] {
   const neededBytes = Math.max(0, ...responders.map(({ dataBytes = 0 }) => dataBytes))
   if (neededBytes === 0) return []
