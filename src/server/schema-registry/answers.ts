@@ -34,14 +34,14 @@ function identify({ source, references, normalizes, importing }: Asked<'identify
   return { ...parsed, literalGuid, keepsText }
 }
 
-/** Whether the text comes from another registry, so that records have its hash. A GUID or Confluent's layout says so. */
+/** Whether the text is as another registry has stored it, so that records have its hash. A GUID or Confluent's layout says so. */
 function isStoredText({ type, text }: SchemaSource, { hasGuid }: { readonly hasGuid: boolean }): boolean {
-  // A descriptor in base64 is a form for transport.
+  // A descriptor in base64, which has neither `;` nor `{`, is only a form for transport.
   if (type === 'PROTOBUF') return /[;{]/.test(text) && (hasGuid || text.endsWith('\n'))
   return hasGuid || !/\s/.test(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, ''))
 }
 
-/** A schema that cannot be read is like no other. */
+/** Finds `source` among the schemas. One that cannot be parsed matches none. */
 function find({ source, among }: Asked<'find'>): ParserResponse {
   const identityOf = (one: SchemaSource): string | undefined =>
     attempt(() => ({ text: parseSchema(one).identity() })).text

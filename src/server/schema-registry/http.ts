@@ -35,9 +35,9 @@ export interface OpenRegistry {
   stop(): void
 }
 
-/** The largest schema, escaped as a JSON string. */
+/** The body has room for the largest schema, escaped as a JSON string. */
 const bodyBytesMax = 2 * 1024 * 1024
-/** For the bodies of all requests that have no reply yet. */
+/** The limit for the bodies of all requests that have no reply yet. */
 const heldBytesMax = 32 * 1024 * 1024
 /** In the order of preference. */
 const replyTypes = [

@@ -12,7 +12,7 @@ import { type Caller, errorCodes, Refusal } from '../../schemas/registry/index.t
 
 export type RegistryAccess = Pick<KafkaAccess, 'users' | 'authenticator' | 'rules'>
 
-/** Whom the access rules see. */
+/** The client as the access rules see it. */
 export interface RegistryClient {
   readonly user: string | undefined
   /** Its IP address. */
@@ -21,7 +21,7 @@ export interface RegistryClient {
 
 const knownMax = 1_000
 
-/** Its permissions are the current ones at each check. */
+/** Returns the caller for the registry's rules. Each check uses the permissions of that moment. */
 export function callerOf(access: RegistryAccess, client: RegistryClient): Caller {
   return {
     user: client.user,
@@ -34,7 +34,7 @@ export function callerOf(access: RegistryAccess, client: RegistryClient): Caller
   }
 }
 
-/** Finds the users of requests. A client sends its password with each one, and a check is slow by design. */
+/** Finds the users of requests. It caches password checks, which are slow by design, because each request has the password. */
 export class Logins {
   readonly #access: RegistryAccess
   readonly #secret = randomBytes(32)

@@ -21,7 +21,7 @@ export interface RegistryOptions {
   readonly time: Time
   /** The version of users and permissions. */
   accessVersion(): number
-  /** Gets one question at a time. */
+  /** Runs a request in the parser. It gets one request at a time. */
   answer(question: ParserRequest): Promise<ParserResponse>
 }
 
@@ -31,7 +31,7 @@ interface Task {
   readonly caller: Caller
   readonly guard: WriteGuard | undefined
   readonly answers: Map<string, ParserResponse>
-  /** Refuses when the time is over. */
+  /** Returns the time left for the request, or throws a `Refusal` if there is none. */
   leftMs(): number
 }
 
@@ -39,7 +39,7 @@ const confirmMsMax = 7_000
 const requestMsMax = 30_000
 const waitingMax = 1_000
 
-/** Interrupts the rules. */
+/** Thrown to interrupt the synchronous rules when they need the parser. They run again with its responses. */
 class OpenQuestions extends Error {
   readonly requests: readonly KeyedParserRequest[]
 
@@ -60,7 +60,7 @@ export class Registry {
     this.#options = options
   }
 
-  /** Each request must begin with it. */
+  /** Passes a read barrier on the catalog. Each request must begin with it. */
   async confirm(): Promise<void> {
     await this.#options.catalog.confirm(confirmMsMax)
   }
@@ -113,14 +113,15 @@ export class Registry {
       } catch (error) {
         if (!isQuorateError(error, 'catalog-changed', 'access-changed')) throw error
         guard?.delay()
-        // A voter has applied the change that won. With a barrier, it would always lose to a busy leader.
+        // A barrier is needed only if the winning change is not applied here yet. With it, a voter would always lose to a busy
+        // leader.
         if (head && (catalog.get(head.name)?.version ?? 0) === head.expected) await this.confirm()
       }
     }
   }
 }
 
-/** Undefined for a bug. */
+/** Converts an error to the registry's reply. Undefined for any other error, which is a bug. */
 export function refusalOf(error: unknown): Refusal | undefined {
   if (error instanceof Refusal) return error
   if (!isQuorateError(error)) return undefined

@@ -5,10 +5,10 @@ import { errorCodes, type ParserRequest, type ParserResponse, Refusal } from '..
 
 const questionMsMax = 10_000
 const heapMegabytesMax = 256
-/** An idle thread gives its memory back. */
+/** An idle thread ends after this time, to give its memory back. */
 const idleMs = 60_000
 
-/** Answers one question at a time in a worker thread, started when needed. Its time is the real one, also in a test cluster. */
+/** Runs one parser request at a time in a worker thread, started when needed. Its timers are real, also in a test cluster. */
 export class SchemaThread {
   readonly #limitMs: number
   readonly #program: string
@@ -21,7 +21,7 @@ export class SchemaThread {
     this.#program = program
   }
 
-  /** Refuses a question that exceeds the limits. Error `stopped`. */
+  /** Throws a `Refusal` for a request that exceeds the limits of time or memory. Error `stopped`. */
   async answer(question: ParserRequest): Promise<ParserResponse> {
     if (this.#isStopped) throw new QuorateError('stopped', 'this node has stopped')
     clearTimeout(this.#timer)
