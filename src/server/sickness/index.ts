@@ -1,6 +1,6 @@
 /**
  * sickness: notices that this node serves worse than others could, and tells them by gossip. Its groups then move their
- * leaderships to nodes that are well.
+ * leaderships to nodes that are healthy.
  *
  * Invariants:
  * 1. Each node judges only itself, and by absolute limits. So when all are alike, all are sick, and no leadership moves.

@@ -7,9 +7,9 @@ export interface IsolationOptions {
   readonly self: NodeId
   readonly nodes: Pick<NodeTable, 'all' | 'get'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
-  /** Only a data node or a role process has them. A voter proves its contact with a linearizable read. */
+  /** The connection to the core, which only a data node or a role process has. A voter proves contact by a linearizable read. */
   readonly coreCalls: Pick<CoreCalls, 'isLost'> | undefined
-  /** Both have a connection to the other. A firewall often blocks only one direction. */
+  /** Whether each of the two nodes has a connection to the other. A firewall often blocks only one direction. */
   isInContact(id: NodeId): boolean
 }
 
@@ -24,7 +24,7 @@ const idBytes = 8
  */
 export class Isolation {
   readonly #options: IsolationOptions
-  /** Undefined until the witness has been asked about the current loss of contact. */
+  /** The nodes that the witness reaches. Undefined until it has been asked about the current loss of contact. */
   #witnessed: ReadonlySet<NodeId> | undefined
   #isAsking = false
 
@@ -39,7 +39,7 @@ export class Isolation {
     })
   }
 
-  /** Why the node cannot serve Kafka and Redis clients. They need no core, but the other replicas of its groups. */
+  /** Why the node cannot serve Kafka and Redis clients, if so. These need the other replicas of its groups, but not the core. */
   get problem(): string | undefined {
     const { self, nodes, coreCalls, isInContact } = this.#options
     const reachesNone = (): boolean =>
@@ -57,7 +57,7 @@ export class Isolation {
     else if (!this.#isAsking) void this.#askWitness()
   }
 
-  /** For each of its roles in which it reaches no process of another member: all those processes. */
+  /** Returns the other members' processes for each of this node's roles in which it reaches none of them. */
   #unreached(): readonly ClusterNode[] {
     const { self, nodes, coreCalls, isInContact } = this.#options
     const own = nodes.get(self)
@@ -83,7 +83,7 @@ export class Isolation {
       const reader = new ByteReader(bytes)
       for (let left = bytes.length; left > 0; left -= idBytes) contacts.add(reader.u64())
     } catch (error) {
-      // It is down, or is starting.
+      // The witness is down or starting, so it vouches for nobody.
       if (!isQuorateError(error)) throw error
     }
     this.#isAsking = false

@@ -1,21 +1,21 @@
-// The causes of sickness, and when each one counts.
+// The causes for which a node is degraded, and when each one counts.
 
 export const sickCauses = ['disk-space', 'memory', 'slow-disk', 'cut-off'] as const
 export type SickCause = (typeof sickCauses)[number]
 
 interface Traits {
-  /** A short node still serves most clients well, so it takes over from one that serves none well. */
+  /** Higher is worse. A node with a shortage still serves most clients well, so it takes over from one that serves none well. */
   readonly severity: number
-  /** By then, the other nodes have announced the cause if they have it too. */
+  /** The node hands over only after this time, by which the others have announced the cause if they have it too. */
   readonly settleMs: number
-  /** The node announces it this much longer. A cause at its limit comes and goes, and the groups must not follow it. */
+  /** The node announces a cause this long after its end. One at its limit comes and goes, and the groups must not follow it. */
   readonly heldMs: number
 }
 
 const traits: Readonly<Record<SickCause, Traits>> = {
   'disk-space': { severity: 1, settleMs: 2_000, heldMs: 30_000 },
   memory: { severity: 1, settleMs: 2_000, heldMs: 30_000 },
-  // Among slow disks, a needless election could take very long.
+  // A longer wait, because a needless election among slow disks could take very long.
   'slow-disk': { severity: 2, settleMs: 4_000, heldMs: 30_000 },
   // The processes of a cluster that starts are cut off until the others run.
   'cut-off': { severity: 2, settleMs: 10_000, heldMs: 0 },
@@ -42,7 +42,7 @@ export class Episodes {
   }
 }
 
-/** 0: well. */
+/** Returns the highest severity of the causes. 0: healthy. */
 export function severityOf(causes: readonly SickCause[]): number {
   return Math.max(0, ...causes.map((cause) => traits[cause].severity))
 }

@@ -15,12 +15,12 @@ interface SicknessOptions {
 
 const gossipKey = 'sick'
 
-/** Whether this node is sick, and which others are. */
+/** Tracks whether this node is degraded, and which others are. */
 export class Sickness {
   readonly isolation: Isolation
   /** What the budget has found. */
   shortages: readonly SickCause[] = []
-  /** Why this node hands over, if another is less sick. */
+  /** The settled causes for which this node hands over, if another is less degraded. */
   causes: readonly SickCause[] = []
   readonly #options: SicknessOptions
   readonly #self: NodeId
@@ -51,7 +51,10 @@ export class Sickness {
     return this.#disk.isHung
   }
 
-  /** Its disk is slow, and the other members serve the same clients without waiting for it. That cannot hold for all at once. */
+  /**
+   * Whether this node's disk is slow, while a majority of the members with each of its roles have fast ones. That cannot hold for
+   * all nodes at once.
+   */
   get isSlowerThanOthers(): boolean {
     if (!this.causes.includes('slow-disk')) return false
     const { nodes } = this.#options.cluster
@@ -92,7 +95,8 @@ export class Sickness {
   #findCauses(announced: ReadonlyMap<NodeId, readonly SickCause[]>): readonly SickCause[] {
     this.#disk.check()
     this.isolation.check()
-    // A main process keeps the groups that cannot move into such a role process, at ports that were meant for minutes.
+    // A main process counts as cut off if one of its role processes is. It would otherwise keep leading the groups that cannot
+    // move there, at ports that were meant for minutes.
     const [, ...roleProcesses] = this.#options.cluster.nodes.processesOf(this.#self)
     const isCutOff =
       this.isolation.problem !== undefined ||

@@ -5,11 +5,11 @@ export interface WatchedLog extends Pick<WriteAheadLog, 'noteEnds'> {
   readonly gauges: Pick<LogGauges, 'durableWrites' | 'queuedBytes' | 'writeTimes'>
 }
 
-/** `writeTimes.counts` has the writes of more than 512 ms from here on. */
+/** From this index on, the buckets of `writeTimes.counts` have the writes of more than 512 ms. */
 const firstSlowCount = 10
 /** A pause of the process looks like one slow write, however long it is. So one check proves nothing. */
 const scores = { slow: 4, max: 10 }
-/** Ten seconds, after which the writes of most clients have timed out. */
+/** The disk counts as hung after this many stalled checks: ten seconds, after which most clients' writes have timed out. */
 const hungCheckCount = 20
 
 /**
@@ -27,7 +27,7 @@ export class SlowDisk {
     this.#log = log
   }
 
-  /** Writes wait, and none ends. Unlike the groups, it needs no other member to compare with. */
+  /** Whether writes wait and none ends. Unlike the groups' own check, this needs no other member to compare with. */
   get isHung(): boolean {
     return this.#stalledCheckCount >= hungCheckCount
   }
@@ -47,7 +47,7 @@ export class SlowDisk {
     this.#last = { writes, slowWrites, isWaiting: gauges.queuedBytes > 0 }
   }
 
-  /** A node without clients writes nothing. It would never learn that its disk is still slow, or well again. */
+  /** Writes to the log. A node without clients would otherwise never learn that its disk is still slow, or fast again. */
   #probe(): void {
     this.#log
       .noteEnds((group) => group === 0)
