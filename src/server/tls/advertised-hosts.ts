@@ -15,14 +15,14 @@ export function clientHostsOf(config: ServerConfig): readonly string[] {
   return [...new Set(hosts)]
 }
 
-/** The same for the other members. */
+/** The hosts that a process sends other members to, where they meet its peer certificate. */
 export function peerHostsOf({ peerUrls, peerAddresses }: ServerConfig): readonly string[] {
   return [...new Set(secureHosts(peerUrls.map(parseAddress), peerAddresses))]
 }
 
 /**
- * An address may be advertised without a scheme, so it also counts if all listeners demand TLS. If none of them has TLS, a proxy
- * shows its own certificate.
+ * Returns the advertised hosts at which clients use TLS. An address may lack a scheme, so it also counts if all listeners demand
+ * TLS. If no listener has TLS, a proxy shows its own certificate, and no host counts.
  */
 function secureHosts(advertised: readonly (Address | undefined)[], listeners: readonly Address[]): string[] {
   if (!listeners.some(({ isSecure, isTlsOptional }) => isSecure || isTlsOptional)) return []

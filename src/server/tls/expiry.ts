@@ -4,12 +4,12 @@ import type { TlsConfig, TlsFile } from '../config/index.ts'
 
 type Ends = readonly { readonly flag: string; readonly endMs: number }[]
 
-/** A file of authorities can have hundreds, so it is parsed once for each renewal. */
+/** A cache by settings. A file of authorities can have hundreds of certificates, so it is parsed once for each renewal. */
 const known = new WeakMap<TlsSettings, Ends>()
 
 /**
- * When the certificates in use expire, by the flags of their files. A new file that the server cannot use does not count.
- * A chain ends with its first certificate. A file of authorities keeps the old one during a rotation, so it ends with its last.
+ * Returns when the certificates in use expire, by the flags of their files. A new file that the server cannot use does not count.
+ * A chain expires with its earliest certificate. A file of authorities keeps the old one during a rotation, so its latest counts.
  */
 export async function certificateEndsOf(
   server: TlsServer | undefined,

@@ -31,7 +31,7 @@ export async function createTlsServer(
 ): Promise<TlsServer> {
   const source = new TlsSource(config, logger, advertisedHosts)
   const settings = await source.read()
-  // A member with a wrong certificate tries again and again.
+  // Repeated log lines are dropped for members, because one with a wrong certificate tries again and again.
   const clock = { monotonicMs: () => performance.now() }
   const serverLogger = config.isForMembers ? withoutRepeats(logger, clock) : logger
   const server = new TlsServer({ settings, renew: () => source.renew(), logger: serverLogger })
@@ -55,7 +55,7 @@ export async function missingHostsOf(server: TlsServer | undefined): Promise<rea
 class TlsSource {
   /** Why the present files cannot be used. */
   problem: string | undefined
-  /** Of the certificate that was last read and can be used. */
+  /** The advertised hosts that the certificate in use is not valid for. */
   missingHosts: readonly string[] = []
   readonly #advertisedHosts: readonly string[]
   readonly #config: TlsConfig
@@ -100,7 +100,7 @@ class TlsSource {
     return settings
   }
 
-  /** Nobody can verify a certificate that the server has created itself. */
+  /** Warns about advertised hosts that the certificate lacks. A self-signed one is skipped, because nobody can verify it. */
   #checkHosts(certificate: Buffer): void {
     const { files, isForMembers } = this.#config
     if (files === undefined) return
@@ -122,7 +122,7 @@ class TlsSource {
     return files && { authorities, refusalOf }
   }
 
-  /** Undefined: nothing has changed, or the new files cannot be used yet. */
+  /** Returns new settings if the files have changed, or undefined if they have not or cannot be used yet. */
   async renew(): Promise<TlsSettings | undefined> {
     const isDue = this.#created !== undefined && Date.now() > this.#created.renewMs
     if (!isDue && (await this.#currentVersions()) === this.#versions) {
@@ -230,7 +230,7 @@ async function readCertificate(file: TlsFile): Promise<Buffer> {
   const text = await read(file)
   try {
     new X509Certificate(text)
-    // Node reads DER here, but not for TLS.
+    // X509Certificate also accepts DER, but TLS needs PEM.
     if (text.includes('-----BEGIN')) return text
   } catch {
     // Reported below: the error of OpenSSL says nothing that helps.
