@@ -10,7 +10,7 @@
  *
  * Both routes are POST, also the read: browsers name the origin of every POST, so the gateway's check of it also stops a site
  * whose name resolves to this server. The console merges partitions by time, shortens values and steps over what is deleted or
- * down, so a read shares its way to the brokers, but not its scan.
+ * down, so a read shares the console's route to the brokers, but not its scan.
  *
  * Files in reading order: `routes`; `requests`, `fields`, `record-json`, `json-pieces`, `json-syntax`; `senders`;
  * `read`, `cursor`.

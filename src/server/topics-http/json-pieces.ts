@@ -16,7 +16,7 @@ interface LongValue {
  * At once, that would stop the event loop, and escapes can take six times the memory of the bytes.
  */
 export class JsonPieces implements Iterable<string> {
-  /** About the memory that it takes. The whole JSON may be longer. */
+  /** About how much memory the pieces take. The whole JSON may be longer. */
   heldBytes = 0
   readonly #parts: (string | LongValue)[] = []
   /** The texts of the next part. */

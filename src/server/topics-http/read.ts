@@ -16,20 +16,20 @@ import { JsonPieces } from './json-pieces.ts'
 import { addRecord, jsonSizeOf } from './record-json.ts'
 import type { ReadRequest } from './requests.ts'
 
-/** A response ends with the record that exceeds it. */
+/** A response ends with the record that takes it beyond this size. */
 export const pageBytes: number = 1024 * 1024
-/** Only a compressed batch can hold a larger one. */
+/** The largest record that can be read. Only a compressed batch can hold a larger one. */
 const recordBytesMax = 16 * 1024 * 1024
-/** The JSON of a smaller record has about a page at most, whatever its bytes are. */
+/** From this size on, a record reserves memory. The JSON of a smaller one has about a page at most, whatever its bytes are. */
 const largeRecordBytesMin = 128 * 1024
-/** Aborted transactions and many partitions take time, but fill no page. */
+/** Limits the time for reading existing records. Aborted transactions and many partitions take time, but fill no page. */
 const catchUpMsMax = 1_000
 const fetchWaitMs = 2_000
 
 export interface ReadMeans {
-  /** Of all reads. It gets only requests that a broker answers at once. */
+  /** The client that all reads share. It gets only requests that a broker answers at once. */
   readonly shared: KafkaClient
-  /** Of this read, for its wait. Closing it ends the read. */
+  /** The client of this read alone, for its wait. Closing it ends the read. */
   readonly own: KafkaClient
   /** Called before the JSON of a large record is created. Error `overloaded`: the node has no memory for it. */
   reserve(bytes: number): void
@@ -59,7 +59,7 @@ export async function readRecords(
     for (const [i, position] of positions.entries()) {
       const end = ends[i] ?? 0
       if (position.offset === end) continue
-      // Beyond the end is an open transaction or nothing. The leader knows which.
+      // An offset beyond the end is read too: the leader knows whether it is in an open transaction or out of range.
       const reader = new RecordReader(shared, [position], { decompress, interrupted, waitMs: 0 })
       await page.fill(reader, () => isOver() || (reader.positions[0]?.offset ?? 0) >= end)
       page.endTurn(position.partition)
@@ -73,7 +73,7 @@ export async function readRecords(
       await page.fill(reader, () => page.count > 0).finally(() => timer.cancel())
     }
   } catch (error) {
-    // The next read meets the error again.
+    // If the page has records, they are sent, and the next read meets the error again.
     if (page.count === 0 || !isQuorateError(error)) throw error
   }
   const more =
@@ -99,7 +99,7 @@ async function startOf(
   ]
 }
 
-/** The records of a response, and the offsets behind them. */
+/** The records of a response, and the next offset of each partition. */
 class Page {
   readonly json = new JsonPieces()
   count = 0
@@ -138,13 +138,13 @@ class Page {
         this.#add(record)
       }
       if (records.length > 0) continue
-      // The reader is also behind markers and aborted records.
+      // The reader's positions are also past markers and aborted records.
       for (const { partition, offset } of reader.positions) this.offsets.set(partition, offset)
       if (isDone()) return
     }
   }
 
-  /** The partition comes last in the next read. */
+  /** Moves the partition to the end of the order, so that it comes last in the next read. */
   endTurn(partition: number): void {
     const offset = this.offsets.get(partition) ?? 0
     this.offsets.delete(partition)

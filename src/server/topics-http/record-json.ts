@@ -6,7 +6,7 @@ import type { Fields } from './fields.ts'
 import type { Format, JsonPieces } from './json-pieces.ts'
 import { isJsonText } from './json-syntax.ts'
 
-/** A value comes in the first form that fits it, from the one that the reader asks for on. */
+/** The formats in order. A value is sent in the first one that fits it, beginning with the one that the reader asks for. */
 export const formats: readonly Format[] = ['json', 'text', 'base64']
 
 const valueFields = ['value', 'valueText', 'valueBase64'] as const
@@ -53,7 +53,7 @@ function bytesOf(fields: Fields, name: string): Uint8Array | undefined {
   return fields.oneOf([name, base64]) === base64 ? fields.base64(base64) : fields.bytes(name)
 }
 
-/** Without its offset, `recordOf` reads the JSON as the same record. */
+/** Adds a record as JSON. Without the field `offset`, `recordOf` would read that as the same record. */
 export function addRecord(json: JsonPieces, record: ReceivedRecord, format: Format): void {
   const { partition, offset, timestamp, key, value, headers } = record
   json.add(`{"partition":${partition},"offset":${offset},"timestamp":${timestamp}`)
@@ -91,7 +91,7 @@ function addValue(json: JsonPieces, bytes: Uint8Array | undefined, format: Forma
   } else addString(json, 'valueText', bytes, 'text')
 }
 
-/** For a JSON text. As a value, `null` would look like a tombstone. */
+/** Whether a valid JSON text is `null`. As a value, that would look like a tombstone. */
 function isNull(text: Uint8Array): boolean {
   return text.find((byte) => byte > 0x20) === 'n'.charCodeAt(0)
 }

@@ -24,7 +24,7 @@ export interface ReadRequest {
   readonly format: Format
 }
 
-/** Has `records`, or the fields of one record. Throws a JsonError. */
+/** Parses a body with `records`, or with the fields of one record. Throws a JsonError. */
 export function produceRequestOf(text: string): ProduceRequest {
   const body = Fields.parse(text)
   const listed = body.objects('records')

@@ -20,9 +20,9 @@ export interface TopicRoutesOptions {
 }
 
 const deliveryMs = { default: 15_000, max: 60_000 } as const
-/** Each may hold a page, and has connections of its own while it waits. Fewer on a small node. */
+/** The most concurrent reads, and fewer on a small node. Each may hold a page, and has its own connections while it waits. */
 const readsMax = 256
-/** The JSON of large records in all responses that are not sent yet. On the smallest node, any value still fits as base64. */
+/** Limits the JSON of large records in all unsent responses. Even on the smallest node, any value fits as base64. */
 const largeRecordsBytes = { min: 32 * 1024 * 1024, max: 512 * 1024 * 1024 } as const
 
 /** All other errors are `unavailable`. */
@@ -66,7 +66,7 @@ export class TopicRoutes {
     // The brokers see only this node, so its permissions must be current.
     await this.#options.access.lease?.renewed()
     this.#check(call, 'write', request.topic)
-    // Connections from before access control have no login.
+    // The key changes with access control, because connections from before it have no login.
     const key = `${request.topic} ${this.#options.access.users.isEnabled}`
     const timeoutMs = Math.min(call.timeoutMs ?? deliveryMs.default, deliveryMs.max)
     return resultOf(await this.#senders.send(key, request, timeoutMs, guard))

@@ -17,8 +17,8 @@ interface Sender {
 }
 
 /**
- * A producer for each topic in use. One for each request would push the ids of other producers out of the partitions. One for all
- * topics would let a topic that blocks its producers delay the others.
+ * A producer for each topic in use. A producer for each request would push the ids of others out of the partitions. A single one
+ * for all topics would let a blocked topic delay the others.
  */
 export class Senders {
   readonly #time: Time
@@ -60,7 +60,7 @@ export class Senders {
     return await Promise.all(outcomes)
   }
 
-  /** Records that wait get their outcome at once. */
+  /** Closes all producers. Records that wait get their outcome at once. */
   close(): void {
     for (const key of this.#senders.keys()) this.#close(key)
   }
