@@ -87,13 +87,13 @@ export class AutoCompaction {
       id === nodeId ? [] : decodeLimit(text),
     )
     const bytesMax = Math.min(ownBytesMax, ...others)
-    // The history of a smaller store need not be measured.
+    // A store that is smaller than the limit cannot have too much history, so it is not measured.
     if (used + core.pending.bytes > bytesMax) await this.#keepSize(bytesMax)
     if (policy.kind === 'periodic') await this.#keepTime(policy.retentionMs)
     if (policy.kind === 'revision') await this.#keepRevisions(policy.retention)
   }
 
-  /** Returns the limit of this member. */
+  /** Computes this member's limit, tells it by gossip, and returns it. */
   #tellLimit(freePageBytes: number): number {
     const { budget, disk, quota, gossip } = this.#options
     const bytes = historyBytesMax({

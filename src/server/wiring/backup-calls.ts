@@ -8,7 +8,7 @@ import type { WiredNode } from './node.ts'
 
 type Download = (isWanted: () => boolean, cut: SnapshotSource) => Promise<SnapshotDownload>
 
-/** The save has waited for the group already. */
+/** How long groups are probed after a failure. It is short, because the save has waited for them already. */
 const probeMs = 2_000
 
 export function backupCallsOf(
@@ -39,7 +39,10 @@ export function backupCallsOf(
   }
 }
 
-/** Undefined if `error` has another cause. A save by hand has all data or fails, because it replaces the last copy. */
+/**
+ * Returns an error that names the offline groups, or undefined if `error` has another cause. A save by hand has all data or
+ * fails, because it replaces the last copy.
+ */
 async function offlineError(
   { catalog, broker, redis: databases, platform }: WiredNode,
   error: unknown,
@@ -64,7 +67,7 @@ async function offlineError(
   )
 }
 
-/** The cut of an increment, with all keys instead of their changes. */
+/** Opens keys and topics at one consistent cut, as an increment does, but with all keys instead of their changes. */
 async function openCut(
   { broker, core, platform }: WiredNode,
   download: Download,

@@ -12,7 +12,7 @@ export function budgetClusterOf(wired: WiredNode): BudgetCluster {
       const { voters } = node.raft.configuration
       if (!placements.isActive)
         return (['etcd', 'kafka', 'redis'] as const).map((protocol) => ({ protocol, voters }))
-      // The leaders of the other groups decide for those.
+      // Only the groups that this node leads count. For the others, their leaders decide.
       const led = [...replicas.all].filter(({ group }) => group.isSettledLeader)
       return [
         { protocol: 'etcd', voters },

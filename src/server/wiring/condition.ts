@@ -8,7 +8,7 @@ export interface Condition {
   readonly isLearner: boolean
   /** The alarms of this member. Also contains `noSpace` when the cluster rejects writes because too many disks are full. */
   readonly alarms: readonly Alarm['kind'][]
-  /** Its disk hangs, or writes fail or wait on this member but not on others. Undefined: no such problem. */
+  /** Why the disk hangs, or why writes fail or wait on this member but not on others. Undefined: no such problem. */
   readonly diskProblem: string | undefined
 }
 

@@ -29,7 +29,7 @@ export interface GroupZeroConfig {
   readonly forceNewCluster?: boolean
   /** Members of the cluster that this node joins as a data member. Empty: it has a replica of group 0. */
   readonly joinAddresses?: readonly Address[]
-  /** Makes it a data node. */
+  /** The encoded roles and place of a joining node. With it, the node is a data node. */
   readonly joinDescription?: Uint8Array | undefined
   readonly dialAddresses: ReadonlyMap<string, Address>
   readonly snapshotCount: number
@@ -96,7 +96,7 @@ export interface NodeConfig
   readonly redisSentinel?: SentinelConfig | undefined
   /** The mode of Redis database 0. Default: the one that the cluster has recorded, else consistent. */
   readonly redisMode?: RedisMode | undefined
-  /** They hold until CONFIG SET changes them. */
+  /** The Redis settings from flags. They hold until CONFIG SET changes them. */
   readonly redisSettings?: SettingTexts
   readonly redisCopies: RedisCopies
   /** How far two clocks may differ. Default: 0, for no clock-bound wait. */
@@ -126,7 +126,7 @@ export interface GroupZeroPlatform {
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
-  /** Default: never. */
+  /** The simulator's hook for taking rare paths. Default: they are never taken. */
   readonly maybe?: Maybe | undefined
   /** Default: the limits and state machines of a server. */
   readonly overrides?: NodeOverrides

@@ -12,7 +12,7 @@ export class CoreHealth {
     this.#core = core
   }
 
-  /** A voter without a leader refuses the polls of the feed. */
+  /** Whether the core has a leader. Without one, voters refuse this node's polls for the catalog, so the core counts as lost. */
   get hasLeader(): boolean {
     return !this.#core.isLost
   }

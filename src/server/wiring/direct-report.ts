@@ -25,7 +25,7 @@ export interface DirectReport {
   readonly clusterId: string
   readonly memberId: string
   readonly needsLogin: boolean
-  /** It has acknowledged always-writable Redis writes since its start, and no other member has confirmed the last one. */
+  /** The member has acknowledged always-writable Redis writes since its start, and no other has confirmed the last one. */
   readonly hasUnreplicatedWrites: boolean
 }
 
@@ -42,7 +42,7 @@ export function directReportOf({ node, access, redis }: Reporting): DirectReport
   }
 }
 
-/** Resolves within a second. Undefined: the member is down or out of reach. */
+/** Asks a member at its client URLs, and resolves within a second. Undefined: the member is down or out of reach. */
 export async function askDirectly(
   { platform, node, cluster }: Asking,
   id: NodeId,
@@ -82,7 +82,7 @@ export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<
 export function withUnreplicatedWrites(error: unknown, wired: Reporting | undefined): unknown {
   if (!isQuorateError(error, 'member-not-found') || wired === undefined) return error
   if (!directReportOf(wired).hasUnreplicatedWrites) return error
-  // The further sentences say what to do with the directory.
+  // Only the first sentence is kept, because the others say what to do with the directory.
   const [event] = error.message.split('. ')
   return new QuorateError(
     error.code,

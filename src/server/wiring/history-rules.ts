@@ -6,7 +6,7 @@ import { arrayOf, countOf, objectOf } from '../../cluster/catalog/index.ts'
 
 /** What a member has left. Infinity: no limit is known. */
 export interface HistoryRoom {
-  /** With the free pages of the store. */
+  /** The free disk space, including the free pages of the store. */
   readonly freeDiskBytes: number
   readonly memoryBytes: number
   /** The store, the snapshots and the log are in that memory. */
@@ -27,7 +27,7 @@ const quotaShareMin = 1 / 64
 /** A compaction leaves this part of the limit, so that compactions are rare and each removes only the oldest history. */
 export const keptShare = 0.75
 
-/** The most history that a member should have. Disk and quota shrink as it grows, so it never takes their last bytes. */
+/** Returns the most history that a member should have. It shrinks with free disk and quota, so it never uses them up. */
 export function historyBytesMax(room: HistoryRoom): number {
   const { freeDiskBytes, memoryBytes, isInMemory, quotaBytes, freeQuotaBytes } = room
   const ofMemory = memoryBytes * (isInMemory ? memoryShare.inMemory : memoryShare.onDisk)

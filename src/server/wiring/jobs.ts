@@ -19,7 +19,7 @@ interface JobParts extends GroupZero {
   readonly broker: TopicBroker
   readonly quota: StoreQuota
   readonly users: AccessControl
-  /** Its group 0 is private, so it copies no records. */
+  /** A data member's group 0 is private, so it runs no bridge from topics. */
   readonly isDataMember: boolean
 }
 

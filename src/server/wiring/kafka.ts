@@ -81,7 +81,7 @@ export async function serveKafka(
   })
   const [first] = addresses
   if (first === undefined) {
-    // Only other nodes would send clients here. Without any, it could overtake the registration of `openLocalRoute`.
+    // Tells the other nodes to send no clients here. A node without peers skips this: it could overtake `openLocalRoute`.
     if (config.peerAddresses.length > 0) broker.register(undefined)
     return { ...served(undefined), counts: undefined, own: undefined }
   }
@@ -93,7 +93,7 @@ export async function serveKafka(
       logger.log('info', 'not-serving-kafka', { cause: 'all partitions have moved to the role processes' })
       addresses.length = 0
       broker.register(undefined)
-      // Clients keep asking on an open connection, and only a broker responds to Metadata.
+      // The server must stop: clients would keep asking on open connections, and only a broker responds to Metadata.
       stopping = server.stop()
     })
     const stop = (): Promise<void> => {

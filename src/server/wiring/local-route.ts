@@ -10,7 +10,7 @@ import { createPipeNetwork } from './pipe-network.ts'
 /** The address under which a node without any listener is a broker. No name server knows it (RFC 2606). */
 const inProcess: Address = { host: 'embedded.invalid', port: 9092 }
 
-/** The way to the brokers for the program that embeds a node. Like its calls for keys, it needs no permissions. */
+/** The route to the brokers for the program that embeds a node. Like the program's calls for keys, it needs no permissions. */
 export interface LocalRoute extends OwnBroker {
   login(): ClientLogin | undefined
 }
@@ -43,7 +43,7 @@ export async function openLocalRoute(
   if (advertised === undefined) broker.register(inProcess)
   const pipes = createPipeNetwork(time)
   await server.listen(own, false, pipes)
-  // Until its registration is applied, the node still tells the address of its last run.
+  // All addresses lead to the pipes, because until its registration is applied, the node still tells that of its last run.
   if (config.peerAddresses.length === 0) return { network: pipes, brokers: [own], login }
   const network: Network = {
     listen: (address, onConnection) => kafkaNetwork.listen(address, onConnection),

@@ -14,7 +14,7 @@ import type { StoreQuota } from './store-quota.ts'
 const readTimeoutMs = 2_000
 /** How often to poll for changes without an event: the alarms of other members, and whether the state is readable. */
 const refreshMs = 500
-/** A member retries a full disk at least every second. The rest is time for the other members to learn the result. */
+/** How long `settleAlarms` waits. A member retries a full disk every second, and the others need time to learn the result. */
 const settleMs = 2_000
 
 const notServingText = 'the server is starting or stopping'

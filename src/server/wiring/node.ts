@@ -65,8 +65,8 @@ const notReadyCodes = [
 const verifiersTimeoutMs = 5_000
 
 /**
- * What a node with a continuous backup does before it stops. The first increment is saved while clients are served, so they wait
- * only for a small one, and not for a store that is away.
+ * The steps of a node with a continuous backup before it stops. The first increment is saved while clients are served, so that
+ * they wait only for a small one, and not for a store that is away.
  */
 export const stopSteps = ['save', 'stop-clients', 'save-last'] as const
 export type StopStep = (typeof stopSteps)[number]
@@ -102,9 +102,9 @@ export class WiredNode implements GroupZero {
   readonly scrubber: Scrubber
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
-  /** It has joined, with or without roles, so its group 0 is private. */
+  /** Whether the node has joined with --join, with or without roles. Its group 0 is then private. */
   readonly isDataMember: boolean
-  /** It has joined with roles. */
+  /** Whether the node has joined with roles. */
   readonly isDataNode: boolean
   /** Undefined until `serve` resolves. */
   served: ServedProtocols | undefined
@@ -331,7 +331,7 @@ export class WiredNode implements GroupZero {
     )
   }
 
-  /** Each step runs once. All processes of a node must end one before any begins the next. */
+  /** Runs a step of the stop, each only once. All processes of a node must end a step before any begins the next. */
   async prepareStop(step: StopStep): Promise<void> {
     if (!this.#stopSteps.has(step))
       this.#stopSteps.set(

@@ -5,7 +5,7 @@ import { type ClientLogin, delegatedLogin, tokenLogin } from '../../kafka/client
 import type { KafkaAccess } from '../../kafka/server/index.ts'
 import type { NodeConfig } from './contract.ts'
 
-/** The way from a Kafka client inside a node to the brokers, the node's own first. */
+/** The route from a Kafka client inside a node to the brokers, the node's own first. */
 export interface OwnBroker {
   readonly network: Network
   readonly brokers: readonly Address[]
@@ -30,7 +30,7 @@ function localAddressOf({ listening, advertised }: LocalListener): Address {
   const loopback = listening.host === '::' ? '::1' : '127.0.0.1'
   return {
     ...(isWildcard(listening) ? { ...listening, host: loopback } : listening),
-    // The certificate is for clients on other machines, too.
+    // The certificate names the advertised host, not the loopback address.
     certificateHost: advertised?.host ?? listening.host,
   }
 }

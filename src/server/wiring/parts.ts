@@ -12,7 +12,7 @@ export class Parts {
     return part
   }
 
-  /** For a part through which clients write. The node can go on without it. */
+  /** Adds a part through which clients write. `stopFront` stops these parts while the node goes on. */
   addFront<Part extends Stoppable>(part: Part): Part {
     this.#front.add(part)
     return this.add(part)

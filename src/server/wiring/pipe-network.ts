@@ -24,7 +24,7 @@ export function createPipeNetwork(time: Pick<Time, 'yieldTurn'>): Network {
   }
 }
 
-/** All that one end writes in a turn arrives as one copy. */
+/** One end of a connection. All that it writes in one turn of the event loop arrives as one copy. */
 class PipeEnd implements Connection {
   readonly remote = '127.0.0.1:0'
   readonly #time: Pick<Time, 'yieldTurn'>

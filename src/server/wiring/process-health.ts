@@ -33,7 +33,7 @@ export class ProcessHealth {
     options.rpc.handle(rpcKinds.processHealth, async () => utf8Encode((await options.ownProblem()) ?? ''))
   }
 
-  /** The wanted ones, and then the retired ones, which may still hold the only copy of a group. */
+  /** The wanted role processes, and then the retired ones, which may still hold the only copy of a group. */
   get all(): readonly OwnProcess[] {
     const { self, wanted, nodes } = this.#options
     const listed = new Map(
@@ -42,7 +42,7 @@ export class ProcessHealth {
     return [...new Set([...wanted, ...listed.keys()])].map((name) => ({ name, id: listed.get(name) }))
   }
 
-  /** What this process knows without asking. */
+  /** The problems of the role processes that this process knows without asking them. */
   get problems(): readonly string[] {
     return this.all.flatMap(({ name, id }) => {
       if (id === undefined) return [notJoined(name)]
@@ -50,7 +50,7 @@ export class ProcessHealth {
     })
   }
 
-  /** Asks each of them. Undefined: all serve. Concurrent calls share the RPCs. */
+  /** Asks each role process, and returns their problems. Undefined: all serve. Concurrent calls share the RPCs. */
   check(): Promise<string | undefined> {
     this.#pending ??= this.#askAll().finally(() => {
       this.#pending = undefined

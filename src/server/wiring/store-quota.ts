@@ -12,7 +12,7 @@ export interface MeasuredStore {
   monotonicMs(): number
 }
 
-/** A write that has got the exception and has made no revision by then has failed, so another one gets it. */
+/** If the write that got the exception has made no revision in this time, it has failed, and another gets the exception. */
 const exceptionMs = 1_000
 /** A write goes to the log, and then to the store. */
 const copiesOnDisk = 2
@@ -57,7 +57,7 @@ export class StoreQuota {
   /** When the last exception was granted. */
   #exception = { revision: 0, atMs: 0 }
   #isDiskShort = false
-  /** The writes since the disk was measured. */
+  /** The bytes reserved since the disk was last measured, and their limit. */
   #burst = { bytes: 0, bytesMax: Number.POSITIVE_INFINITY }
 
   constructor(bytes: number, store: MeasuredStore) {
@@ -70,7 +70,7 @@ export class StoreQuota {
     return this.#rejectedBytes > 0 || this.#isDiskShort
   }
 
-  /** Measures the store. 0 while writes are refused for the quota, and without a quota. */
+  /** Measures the store, and returns the free part of the quota. 0 while writes are refused for it, and without a quota. */
   freeBytes(): number {
     this.measure()
     return this.#rejectedBytes > 0 ? 0 : Math.max(0, this.bytes - this.#usedBytes)
@@ -80,9 +80,9 @@ export class StoreQuota {
     this.#isDiskShort = isShort
   }
 
-  /** Keys may take `spareBytes` of the disk. `queuedBytes` wait for the log. */
+  /** Sets the limit for the next burst. Keys may take `spareBytes` of the disk, and `queuedBytes` still wait for the log. */
   diskMeasured(spareBytes: number, queuedBytes: number): void {
-    // The last writes may not even have reached that queue.
+    // The writes of the last burst may not even have reached the log's queue.
     const unseenBytes = Math.max(queuedBytes, this.#burst.bytes)
     this.#burst = { bytes: 0, bytesMax: spareBytes / copiesOnDisk - unseenBytes }
   }

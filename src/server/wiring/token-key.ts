@@ -30,7 +30,7 @@ export class TokenKeyCreation {
     const { catalog, group, entropy, time } = this.#options
     const before = catalog.get(accessName)
     const access = before && decodeAccess(before.value)
-    // Later changes of users always create the key.
+    // Without an access entry there is nothing to do, because later changes of users always create the key.
     if (before === undefined || access === undefined || access.tokenKey !== undefined || this.#isStopped)
       return
     const again = (): void => {
