@@ -22,7 +22,7 @@ How to run:
   --options JSON          override what the seed draws, such as '{"nodes":1,"faults":["crash"]}'
                           '{"dataNodes":3}' draws runs in which data nodes join, groups move and nodes are drained
                           '{"impatient":true}' draws runs in which clients give up while nodes hang, as one seed in eight does
-                          '{"sickNodes":true}' draws runs with short or slow nodes, as one seed in 32 does
+                          '{"degradedNodes":true}' draws runs with short or slow nodes, as one seed in 32 does
                           '{"jobWorkers":2}' adds a job queue with two workers, as one seed in eight has
   --server quorate        the server under test: ${serverNames.slice(0, 3).join(', ')}, ...
   --reduce                search for the smallest failing run without a limit

@@ -14,7 +14,7 @@ import {
   tellStory,
   type Violation,
   withImpatientClients,
-  withSickNodes,
+  withDegradedNodes,
 } from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from './plan.ts'
 import { serverOf } from './servers.ts'
@@ -23,8 +23,8 @@ import { serverOf } from './servers.ts'
 const reduceEffort = 40
 /** One of so many seeds has impatient clients. */
 const impatientEvery = 8
-/** One of so many has sick nodes. */
-const sickEvery = 32
+/** One seed of this many has degraded nodes. */
+const degradedEvery = 32
 /** One of so many has jobs. */
 const jobsEvery = 8
 
@@ -87,8 +87,8 @@ function drawnFor(seed: number, change: Partial<SimulationOptions>): SimulationO
   const drawn = dataNodes
     ? drawPlacedOptions(seed, dataNodes)
     : drawOptions(seed, redisClients, consistentRedis)
-  if (change.sickNodes ?? (isFree(change) && !dataNodes && seed % sickEvery === sickEvery - 2))
-    return withSickNodes(seed)
+  if (change.degradedNodes ?? (isFree(change) && !dataNodes && seed % degradedEvery === degradedEvery - 2))
+    return withDegradedNodes(seed)
   const isImpatient = change.impatient ?? (isFree(change) && seed % impatientEvery === impatientEvery - 1)
   return isImpatient ? withImpatientClients(drawn, seed) : drawn
 }
@@ -142,12 +142,12 @@ async function explain(result: SimulationResult, startServer: StartServer, plan:
 
 /** Returns the options that differ from those that the seed draws. */
 export function changesOf(seed: number, options: SimulationOptions): Partial<SimulationOptions> {
-  const { dataNodes = 0, impatient = false, sickNodes = false } = options
+  const { dataNodes = 0, impatient = false, degradedNodes = false } = options
   const drawn: Partial<Record<string, unknown>> = {
-    ...drawnFor(seed, { dataNodes, impatient, sickNodes }),
+    ...drawnFor(seed, { dataNodes, impatient, degradedNodes }),
     dataNodes: 0,
     impatient: false,
-    sickNodes: false,
+    degradedNodes: false,
   }
   const changed = Object.entries(options).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name]),

@@ -156,7 +156,7 @@ export {
   type UnaryCall,
   type WatchListener,
   withImpatientClients,
-  withSickNodes,
+  withDegradedNodes,
 } from './cluster/index.ts'
 export {
   createSimulatedDisk,

@@ -10,7 +10,7 @@ import {
   drawPlacedOptions,
   type SimulationOptions,
   withImpatientClients,
-  withSickNodes,
+  withDegradedNodes,
   withTopic,
 } from './cluster/options.ts'
 import { startQuorate } from './quorate/quorate-server.ts'
@@ -46,8 +46,8 @@ function shortened(seed: number, change: Partial<SimulationOptions>): Simulation
 }
 
 function drawnFor(seed: number, changed: Partial<SimulationOptions>): SimulationOptions {
-  const { dataNodes, redisClients, consistentRedis, sickNodes, impatient } = changed
-  if (sickNodes) return withSickNodes(seed)
+  const { dataNodes, redisClients, consistentRedis, degradedNodes, impatient } = changed
+  if (degradedNodes) return withDegradedNodes(seed)
   const drawn = dataNodes
     ? drawPlacedOptions(seed, dataNodes)
     : drawOptions(seed, redisClients, consistentRedis)

@@ -38,7 +38,7 @@ import {
   Operator,
   PlacementOperator,
   RedisLoad,
-  SickLoad,
+  DegradedLoad,
   SimulatedClient,
   SimulatedWatcher,
   TopicLoad,
@@ -184,7 +184,7 @@ class Run {
     }
     if (options.impatient)
       this.#workloads.push(new ImpatientLoad(this.#cluster, seed, this.#recorder.calls, journal))
-    if (options.sickNodes) this.#workloads.push(new SickLoad(this.#cluster, seed, journal))
+    if (options.degradedNodes) this.#workloads.push(new DegradedLoad(this.#cluster, seed, journal))
     if (placed !== undefined)
       this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
     if (topics !== undefined && createWorkload !== undefined)

@@ -7,7 +7,7 @@ export const handoverPromises = {
 } as const
 
 /** A period in which nodes were degraded, and nothing else was wrong. So every healthy voter could keep up. */
-export interface SickSpell {
+export interface DegradedPeriod {
   readonly cause: string
   /** The degraded node, or undefined if all nodes were degraded alike. */
   readonly node: string | undefined
@@ -32,8 +32,8 @@ export interface SeenLeader {
 }
 
 /** `seen` is in the order of time. It begins with the leaders before the period, and lasts until they could have returned. */
-export function checkHandover(spell: SickSpell, seen: readonly SeenLeader[]): Violation[] {
-  const { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax } = spell
+export function checkHandover(period: DegradedPeriod, seen: readonly SeenLeader[]): Violation[] {
+  const { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax } = period
   const about = `${cause} at ${node ?? 'all nodes'} from ${fromAt.toFixed(0)} until ${untilAt.toFixed(0)}`
   const violations: Violation[] = []
   for (const [group, leaders] of Map.groupBy(seen, (leader) => leader.group)) {

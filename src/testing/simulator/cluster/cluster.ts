@@ -113,7 +113,7 @@ export class SimulatedCluster {
       const whole = { isDamaged: false, isLost: false, isLeftOut: false }
       return { name, machine, life: undefined, ...whole, version, lives: 0, membership }
     })
-    this.resources = options.sickNodes
+    this.resources = options.degradedNodes
       ? new Map(this.nodes.map(({ name }) => [name, { memoryShare: 0, freeReserves: 10 }]))
       : undefined
     this.#observeAll()

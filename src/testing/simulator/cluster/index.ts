@@ -39,7 +39,7 @@ export {
   optionNames,
   type SimulationOptions,
   withImpatientClients,
-  withSickNodes,
+  withDegradedNodes,
 } from './options.ts'
 export { PlacedServers } from './placed-servers.ts'
 export { isCalm, type RedisExtra } from './redis-extras.ts'

@@ -112,8 +112,8 @@ export interface SimulationOptions {
   readonly jobWorkers?: number
   /** Clients give up while nodes hang. `withImpatientClients` has the other options for them. Default: false. */
   readonly impatient?: boolean
-  /** Nodes are short of disk space or memory, or have slow disks. `withSickNodes` has the other options. Default: false. */
-  readonly sickNodes?: boolean
+  /** Nodes are short of disk space or memory, or have slow disks. `withDegradedNodes` has the other options. Default: false. */
+  readonly degradedNodes?: boolean
   /** Switch access control on, and change permissions. Excludes `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
@@ -135,7 +135,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
     'lockClients',
     'jobWorkers',
     'impatient',
-    'sickNodes',
+    'degradedNodes',
     'users',
     'checksGossip',
     'checksExpiry',
@@ -160,7 +160,7 @@ const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
 const lockStream = 0x10c5
 const impatientStream = 0x1a9a7
-const sickStream = 0x51c
+const degradedStream = 0x51c
 const placementStream = 0x91ace
 const usersStream = 0xacce55
 const expiryStream = 0xe8954
@@ -182,7 +182,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     dataMembers,
     dataNodes: 0,
     impatient: false,
-    sickNodes: false,
+    degradedNodes: false,
     jobWorkers: 0,
     lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
@@ -267,13 +267,13 @@ export function withImpatientClients(drawn: SimulationOptions, seed: number): Si
 }
 
 /** A run with `DegradedLoad`, a topic and a consistent database. It has the usual timeouts: degradation has fixed delays. */
-export function withSickNodes(seed: number): SimulationOptions {
-  const random = new SeededRandom(seed ^ sickStream)
+export function withDegradedNodes(seed: number): SimulationOptions {
+  const random = new SeededRandom(seed ^ degradedStream)
   const run = withTopic(drawOptions(seed, 1, true), 2)
   const queues = { queueMax: 16_384, inflightMax: 64, appendBytesMax: 65_536 }
   return {
     ...run,
-    sickNodes: true,
+    degradedNodes: true,
     nodes: random.pick([3, 3, 3, 5]),
     clients: 1,
     thinkMs: 500,

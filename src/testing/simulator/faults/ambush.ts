@@ -96,8 +96,8 @@ export class Ambush {
       this.#crashMajority(node)
       return
     }
-    const seated = this.#cluster.nodes.filter(({ membership }) => membership !== undefined).length
-    const heldMax = Math.floor((seated - 1) / 2)
+    const memberCount = this.#cluster.nodes.filter(({ membership }) => membership !== undefined).length
+    const heldMax = Math.floor((memberCount - 1) / 2)
     if (heldMax > 0 && this.#held.length >= heldMax) this.#held[0]?.release()
     this.#hold(node, this.#act(node, strike))
   }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { describeRun, simulate, startQuorate, withSickNodes } from './index.ts'
+import { describeRun, simulate, startQuorate, withDegradedNodes } from './index.ts'
 
 async function passes(seed: number, spell: string): Promise<void> {
-  const options = withSickNodes(seed)
+  const options = withDegradedNodes(seed)
   const result = await simulate(seed, startQuorate, options)
   assert.deepEqual(result.violations, [], describeRun(result))
   assert.ok(

@@ -1,8 +1,8 @@
 import { present, SeededRandom } from '../../../base/util/index.ts'
-import { checkHandover, type SeenLeader, type SickSpell, type Violation } from '../checkers/index.ts'
+import { checkHandover, type SeenLeader, type DegradedPeriod, type Violation } from '../checkers/index.ts'
 import type { ClusterNode, Journal, SimulatedCluster } from '../cluster/index.ts'
 
-const sickStream = 0x51c4
+const degradedStream = 0x51c4
 /** After this time, the groups are at their preferred leaders. */
 const calmMs = 8_000
 const lookMs = 250
@@ -23,22 +23,22 @@ const syncsMs = { 'slow disk': [600, 900], 'stalled disk': [1_500, 3_000] } as c
  * Degrades one node, or all alike, and cures them when the faults end. The other loads check that nothing is lost meanwhile.
  * The bounds for the leaderships are checked only in runs without other faults.
  */
-export class SickLoad {
+export class DegradedLoad {
   readonly #cluster: SimulatedCluster
   readonly #random: SeededRandom
   readonly #journal: Journal | undefined
   readonly #seen: SeenLeader[] = []
-  #spell: SickSpell | undefined
+  #period: DegradedPeriod | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(cluster: SimulatedCluster, seed: number, journal: Journal | undefined) {
     this.#cluster = cluster
-    this.#random = new SeededRandom(seed ^ sickStream)
+    this.#random = new SeededRandom(seed ^ degradedStream)
     this.#journal = journal
   }
 
   get violations(): readonly Violation[] {
-    return this.#spell === undefined ? [] : checkHandover(this.#spell, this.#seen)
+    return this.#period === undefined ? [] : checkHandover(this.#period, this.#seen)
   }
 
   start(): void {
@@ -54,43 +54,43 @@ export class SickLoad {
     const random = this.#random
     const cause = random.pick(causes)
     const isShortage = cause === 'short disk' || cause === 'short memory'
-    const areAllSick = random.chance(0.4)
+    const areAllDegraded = random.chance(0.4)
     await scheduler.wait(calmMs)
     this.#look()
-    const node = areAllSick
+    const node = areAllDegraded
       ? undefined
       : random.pick(this.#seen.length > 0 ? this.#seen.map((one) => one.node) : ['n1'])
     const [fromAt, untilAt] = [scheduler.now, options.chaosMs]
     const hasRespite = isShortage && random.chance(0.5) && fromAt + respite.afterMs + respite.ms < untilAt
-    for (const sick of nodes.filter(({ name }) => name === (node ?? name))) {
-      const beginMs = areAllSick ? staggerMsMax * random.unit() : 0
+    for (const degraded of nodes.filter(({ name }) => name === (node ?? name))) {
+      const beginMs = areAllDegraded ? staggerMsMax * random.unit() : 0
       const changesMs = hasRespite ? [0, respite.afterMs, respite.afterMs + respite.ms] : [0]
       for (const [count, ms] of changesMs.entries())
-        scheduler.after(beginMs + ms, () => this.#set(sick, cause, count % 2 === 0))
-      scheduler.after(untilAt - fromAt, () => this.#set(sick, cause, false))
+        scheduler.after(beginMs + ms, () => this.#set(degraded, cause, count % 2 === 0))
+      scheduler.after(untilAt - fromAt, () => this.#set(degraded, cause, false))
     }
-    this.#cluster.mark(`${cause} at ${areAllSick ? 'all nodes' : 'one node'}${hasRespite ? ', twice' : ''}`)
+    this.#cluster.mark(`${cause} at ${areAllDegraded ? 'all nodes' : 'one node'}${hasRespite ? ', twice' : ''}`)
     if (options.faults.length > 0) return
     // The first and the last slow write can look like a hung disk, which moves a leadership away and back.
     const hung = cause === 'stalled disk' ? 2 : 0
-    const electionsMax = areAllSick ? { during: hung, after: hung } : { during: 1 + hung, after: 1 }
+    const electionsMax = areAllDegraded ? { during: hung, after: hung } : { during: 1 + hung, after: 1 }
     const handoverMsMax = isShortage ? 4_000 : 10_000
     while (scheduler.now < untilAt + returnMsMax) {
       await scheduler.wait(lookMs)
       this.#look()
     }
-    this.#spell = { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax }
+    this.#period = { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax }
   }
 
-  #set({ name, machine }: ClusterNode, cause: Cause, isSick: boolean): void {
+  #set({ name, machine }: ClusterNode, cause: Cause, isDegraded: boolean): void {
     const { scheduler, resources } = this.#cluster
     const random = this.#random
-    this.#journal?.fault(scheduler.now, `${isSick ? '' : 'end of '}${cause} ${name}`)
-    const own = present(resources?.get(name), 'a run with sick nodes has budgets')
-    if (cause === 'short memory') own.memoryShare = isSick ? 0.97 : 0
-    else if (cause === 'short disk') own.freeReserves = isSick ? random.pick([0.45, 0.9]) : 10
+    this.#journal?.fault(scheduler.now, `${isDegraded ? '' : 'end of '}${cause} ${name}`)
+    const own = present(resources?.get(name), 'a run with degraded nodes has budgets')
+    if (cause === 'short memory') own.memoryShare = isDegraded ? 0.97 : 0
+    else if (cause === 'short disk') own.freeReserves = isDegraded ? random.pick([0.45, 0.9]) : 10
     // A slow disk is cured by the cluster's `heal`.
-    else if (isSick) {
+    else if (isDegraded) {
       const [least, most] = syncsMs[cause]
       machine.disk.setLatency((_operation, _bytes, isDurable) =>
         isDurable ? random.between(least, most) : 0.05,
