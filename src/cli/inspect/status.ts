@@ -17,7 +17,7 @@ interface Report {
   readonly role: string | undefined
   readonly status?: StatusResponse
   /** What the node advertises, from itself or else as another node has last heard it. Undefined for etcd. */
-  readonly told: NodeAddresses | undefined
+  readonly advertised: NodeAddresses | undefined
   readonly problems: readonly string[]
 }
 
@@ -30,16 +30,16 @@ export async function runStatus(args: KeyArguments): Promise<void> {
     nodes: await nodesOf(client),
   }))
   const ofMembers = await Promise.all(members.map((member) => reportOf(args, member, nodes)))
-  const ofOthers = nodes.flatMap((told): Report[] => {
-    const { id, joined, isUp } = told
+  const ofOthers = nodes.flatMap((advertised): Report[] => {
+    const { id, joined, isUp } = advertised
     return joined
       ? [
           {
             id,
             name: joined.name,
             role: 'data',
-            told,
-            problems: isUp ? processProblemsOf(told) : ['is down'],
+            advertised,
+            problems: isUp ? processProblemsOf(advertised) : ['is down'],
           },
         ]
       : []
@@ -49,10 +49,10 @@ export async function runStatus(args: KeyArguments): Promise<void> {
   else
     printTable(
       ['NAME', 'ID', 'ROLE', 'VERSION', 'TERM', 'INDEX', 'MIB', 'KAFKA', 'REDIS', 'PROBLEMS'],
-      reports.map(({ id, name, role, status, told, problems }) => [
-        ...[name || undefined, hexId(id), role, told?.version ?? status?.version],
+      reports.map(({ id, name, role, status, advertised, problems }) => [
+        ...[name || undefined, hexId(id), role, advertised?.version ?? status?.version],
         ...[status?.raftTerm, status?.raftAppliedIndex, status && Math.ceil(status.dbSize / mebibyte)],
-        ...[told?.kafka, told?.redis].map((address) => address?.url.replace(/^(?:plaintext|redis):\/\//, '')),
+        ...[advertised?.kafka, advertised?.redis].map((address) => address?.url.replace(/^(?:plaintext|redis):\/\//, '')),
         problems.join('; ') || undefined,
       ]),
     )
@@ -83,7 +83,7 @@ async function reportOf(
 ): Promise<Report> {
   const { id, name, isLearner } = member
   const ownOf = (nodes: readonly NodeAddresses[]) => nodes.find((node) => node.id === id)
-  const known = { id, name, role: isLearner ? 'learner' : undefined, told: ownOf(heard) }
+  const known = { id, name, role: isLearner ? 'learner' : undefined, advertised: ownOf(heard) }
   const address = clientUrlOf(args, member)
   if (address === undefined) return { ...known, problems: ['has not started yet'] }
   let client: MemberClient | undefined
@@ -91,8 +91,8 @@ async function reportOf(
     client = connectMember(args, { address })
     const status = decodeStatusResponse(await client.call('/etcdserverpb.Maintenance/Status', emptyBytes))
     const role = known.role ?? (status.leader === id ? 'leader' : 'follower')
-    const told = ownOf(await nodesOf(client))
-    return { ...known, role, status, told, problems: [...status.errors, ...processProblemsOf(told)] }
+    const advertised = ownOf(await nodesOf(client))
+    return { ...known, role, status, advertised, problems: [...status.errors, ...processProblemsOf(advertised)] }
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return { ...known, problems: [error.message] }
@@ -101,24 +101,24 @@ async function reportOf(
   }
 }
 
-function processProblemsOf(told: NodeAddresses | undefined): string[] {
-  return told?.processesDown.map((name) => `the process ${name} is not up`) ?? []
+function processProblemsOf(advertised: NodeAddresses | undefined): string[] {
+  return advertised?.processesDown.map((name) => `the process ${name} is not up`) ?? []
 }
 
 /** Returns a report for `--json`. Its field `version` is the version of etcd's API. */
-function jsonOf({ id, name, role, status, told, problems }: Report): object {
+function jsonOf({ id, name, role, status, advertised, problems }: Report): object {
   return {
     id: hexId(id),
     name,
     role,
     version: status?.version,
-    quorateVersion: told?.version,
-    quorateCommit: told?.commit,
+    quorateVersion: advertised?.version,
+    quorateCommit: advertised?.commit,
     term: status?.raftTerm,
     appliedIndex: status?.raftAppliedIndex,
     bytes: status?.dbSize,
-    kafka: told?.kafka?.url,
-    redis: told?.redis?.url,
+    kafka: advertised?.kafka?.url,
+    redis: advertised?.redis?.url,
     problems,
   }
 }

@@ -132,10 +132,10 @@ async function printMembers(args: KeyArguments): Promise<void> {
 /** Data members have neither a vote nor the log, so etcd's MemberList omits them. */
 function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[] {
   return (view?.members ?? []).flatMap(({ id, entries }) => {
-    const told = new Map(entries.map(({ name, value }) => [name, value]))
-    const [name, peers] = [told.get('name'), told.get('peers')]
+    const advertised = new Map(entries.map(({ name, value }) => [name, value]))
+    const [name, peers] = [advertised.get('name'), advertised.get('peers')]
     if (name === undefined || peers === undefined) return []
-    const clientUrls = told.get('clients')?.split(',') ?? []
+    const clientUrls = advertised.get('clients')?.split(',') ?? []
     return [{ id, name, isLearner: true, clientUrls, peerUrls: peers.split(',') }]
   })
 }

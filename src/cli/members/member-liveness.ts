@@ -29,8 +29,8 @@ export function buildOf(seen: MemberView | undefined): {
   readonly quorateVersion: string | undefined
   readonly quorateCommit: string | undefined
 } {
-  const told = new Map(seen?.entries.map(({ name, value }) => [name, value]))
-  return { quorateVersion: told.get('version'), quorateCommit: told.get('commit') }
+  const advertised = new Map(seen?.entries.map(({ name, value }) => [name, value]))
+  return { quorateVersion: advertised.get('version'), quorateCommit: advertised.get('commit') }
 }
 
 function stateText({ state, stateSeconds }: MemberView): string {

@@ -81,7 +81,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   })
   const { calls, holdings, view, jobPort } = RemoteStore.partsOf(store)
   const findBrokers = async (): Promise<readonly Address[]> =>
-    settings.brokers ?? (await toldBrokers({ view, endpoints }))
+    settings.brokers ?? (await advertisedBrokers({ view, endpoints }))
   const route = async () => ({ ...routeOf(settings, await findBrokers()), findBrokers })
   const registry = settings.registry ?? {
     addresses: registryOfMembers(endpoints),
@@ -124,7 +124,7 @@ function connectToBrokers(settings: Settings): BrokerClient {
 }
 
 /** Returns the brokers that the cluster advertises. A client with TLS refuses plaintext brokers unless it names them. */
-async function toldBrokers(discovery: Discovery): Promise<readonly Address[]> {
+async function advertisedBrokers(discovery: Discovery): Promise<readonly Address[]> {
   const brokers = await findAddresses('kafka', discovery)
   if (brokers.some(({ isSecure }) => isSecure) || !discovery.endpoints.some(({ isSecure }) => isSecure))
     return brokers

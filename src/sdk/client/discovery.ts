@@ -54,9 +54,9 @@ export async function findAddresses(protocol: Protocol, discovery: Discovery): P
     const addresses = nodeAddressesOf(view).flatMap((node) => node[protocol] ?? [])
     if (addresses.length > 0) return await reachable(protocol, addresses, discovery.endpoints)
     const own = view.members.find(({ id }) => id === view.header?.memberId)
-    const told = own?.entries.find(({ name }) => name === protocol)?.value
-    if (own === undefined || told === undefined) throw new QuorateError('unimplemented', untold)
-    if (told === 'none' && own.stateSeconds >= gossipSeconds)
+    const advertised = own?.entries.find(({ name }) => name === protocol)?.value
+    if (own === undefined || advertised === undefined) throw new QuorateError('unimplemented', untold)
+    if (advertised === 'none' && own.stateSeconds >= gossipSeconds)
       throw new QuorateError(
         'connect-failed',
         `no node serves ${title} clients: see --listen-${protocol}-urls`,
@@ -72,17 +72,17 @@ export function nodeAddressesOf({ header, members }: MembersViewResponse): NodeA
   const nodes = members
     .filter(({ state }) => state !== 'removed')
     .map(({ id, state, entries }) => {
-      const told = new Map(entries.map(({ name, value }) => [name, value]))
-      const name = told.get('name')
+      const advertised = new Map(entries.map(({ name, value }) => [name, value]))
+      const name = advertised.get('name')
       return {
         id,
         isUp: state === 'alive',
-        version: told.get('version'),
-        commit: told.get('commit'),
-        kafka: addressOf(told.get('kafka')),
-        redis: addressOf(told.get('redis')),
-        processesDown: told.get('processes')?.match(/[\w-]+(?==(?!alive))/g) ?? [],
-        joined: name === undefined ? undefined : { name, clientUrls: told.get('clients')?.split(',') ?? [] },
+        version: advertised.get('version'),
+        commit: advertised.get('commit'),
+        kafka: addressOf(advertised.get('kafka')),
+        redis: addressOf(advertised.get('redis')),
+        processesDown: advertised.get('processes')?.match(/[\w-]+(?==(?!alive))/g) ?? [],
+        joined: name === undefined ? undefined : { name, clientUrls: advertised.get('clients')?.split(',') ?? [] },
       }
     })
   const rank = ({ id, isUp }: NodeAddresses): number => (id === header?.memberId ? 0 : isUp ? 1 : 2)

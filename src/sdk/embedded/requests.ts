@@ -147,13 +147,13 @@ export class Requests {
 
   /** Renews a lease or gets its remaining time from the leader. Returns seconds; undefined if the lease does not exist. */
   async askAboutLease(
-    question: 'renew' | 'remaining',
+    request: 'renew' | 'remaining',
     id: LeaseId,
     timeoutMs: number,
   ): Promise<number | undefined> {
     const { core, node } = this.#server
     const from = { group: node.group, core, time: this.#time }
-    const [seconds] = await askAboutLeases(from, question, [id], { timeoutMs })
+    const [seconds] = await askAboutLeases(from, request, [id], { timeoutMs })
     return seconds
   }
 }
