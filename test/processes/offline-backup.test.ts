@@ -64,7 +64,7 @@ test('a backup goes on without a lost data node, and each command names what is 
   await d1.end('SIGKILL')
   assert.match(await run(['backup', 'save', directory, endpoint], 'fails'), /these groups are offline: \d+/)
   const listed = await eventually(
-    'a base with the older part',
+    'a base with the offline part',
     async () => {
       await run(['put', 'setting', 'later', endpoint])
       return /Backup \d+ has the offline group.*The newest state.*/s.exec(

@@ -5,7 +5,7 @@ import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.t
 import { contentLines, type Manifest, saveInDirectory, saveInStore } from '../../server/backup/files/index.ts'
 import { hasData } from '../../server/backup/increments/index.ts'
 import { ageWarning, type CheckedBackup, restoreBackup, timeText } from '../../server/backup/restore/index.ts'
-import { describeOlder, openBackupStore } from '../../server/backup/store/index.ts'
+import { describeOfflinePart, openBackupStore } from '../../server/backup/store/index.ts'
 import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
@@ -129,9 +129,9 @@ async function runList(args: ClientArguments, url: string): Promise<void> {
   )
   const notes = [
     ...backups.flatMap(({ number, older = [] }) =>
-      older.map((part) => `Backup ${number} has the offline ${describeOlder(part)}`),
+      older.map((part) => `Backup ${number} has the offline ${describeOfflinePart(part)}`),
     ),
-    ...newest.map((part) => `The newest state has the offline ${describeOlder(part)}`),
+    ...newest.map((part) => `The newest state has the offline ${describeOfflinePart(part)}`),
   ]
   if (notes.length > 0) printLines(notes)
 }

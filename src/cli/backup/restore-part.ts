@@ -4,7 +4,7 @@ import { createNodeTime } from '../../base/platform/index.ts'
 import { Progress, print, printMessage, shownText } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { databaseCount } from '../../redis/commands/index.ts'
-import { olderLines } from '../../server/backup/files/index.ts'
+import { offlineLines } from '../../server/backup/files/index.ts'
 import { databaseName, type PlanOptions, type RedisDatabase } from '../../server/backup/part-plans/index.ts'
 import {
   type PartRestore,
@@ -74,7 +74,7 @@ export async function runRestorePart(args: ClientArguments, place: string): Prom
     const { part, restore } = await wanted.open(state, scratch)
     const { lines, warnings, refusal, isDone } = restore.plan
     printLine(`Plan: restore ${wanted.title} of cluster ${state.manifest.cluster} as of ${part.savedAt}`)
-    for (const line of [...lines, ...olderLines(part.older ?? [])]) printLine(`  ${line}`)
+    for (const line of [...lines, ...offlineLines(part.older ?? [])]) printLine(`  ${line}`)
     warn(atMs === undefined ? undefined : gapWarning(atMs, part.savedAt), ...warnings)
     if (refusal !== undefined) throw new QuorateError('conflict', shownText(Buffer.from(refusal)))
     if (!isDone) await part.check()

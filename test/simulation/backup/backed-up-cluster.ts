@@ -10,7 +10,7 @@ import { lastOffsetOf, splitBatches } from '../../../src/kafka/codec/index.ts'
 import type { ClusterSource } from '../../../src/server/backup/files/index.ts'
 import type { Manifest } from '../../../src/server/backup/files/manifest.ts'
 import { saveInStore } from '../../../src/server/backup/files/save.ts'
-import { groupsOf, type OlderPart, partitionGroupsIn } from '../../../src/server/backup/increments/index.ts'
+import { groupsOf, type OfflinePart, partitionGroupsIn } from '../../../src/server/backup/increments/index.ts'
 import { withCarriedParts } from '../../../src/server/backup/restore/carried-parts.ts'
 import { type CheckedBackup, fetchBackup } from '../../../src/server/backup/restore/checked-backup.ts'
 import { restoreBackup } from '../../../src/server/backup/restore/restore.ts'
@@ -150,7 +150,7 @@ export function restoredFrom(backup: CheckedBackup): Promise<ServingCluster> {
 /** Reads what a base needs, in its order. It pauses between the parts, so that increments overlap each of them. */
 async function recorded(
   wired: WiredNode,
-  older: readonly OlderPart[],
+  older: readonly OfflinePart[],
   signal: AbortSignal,
 ): Promise<ClusterSource> {
   const own = ownSource(wired, signal)

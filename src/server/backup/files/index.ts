@@ -16,7 +16,7 @@ export {
   hasManifest,
   jobsText,
   type Manifest,
-  olderLines,
+  offlineLines,
   partPaths,
   readManifest,
   removeOtherSaves,

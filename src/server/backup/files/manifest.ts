@@ -4,8 +4,8 @@ import type { Disk } from '../../../base/io/index.ts'
 import { type JsonShape, QuorateError, shapeProblem } from '../../../base/util/index.ts'
 import type { JobCounts } from '../../../etcd/backup/index.ts'
 import { writeDurably } from '../../../kafka/backup/index.ts'
-import type { OlderPart } from '../increments/index.ts'
-import { decodeChecked, describeOlder, encodeChecked } from '../store/index.ts'
+import type { OfflinePart } from '../increments/index.ts'
+import { decodeChecked, describeOfflinePart, encodeChecked } from '../store/index.ts'
 import type { KeysPart } from './keys-part.ts'
 import type { RedisParts, RedisPaths } from './redis-part.ts'
 import type { TopicsPart } from './topics-part.ts'
@@ -24,7 +24,7 @@ export interface Manifest {
     readonly keys: KeysPart
     readonly topics: TopicsPart
     /** Only after a replay: the data of offline groups, which is older than `savedAt`. */
-    readonly older?: readonly OlderPart[]
+    readonly older?: readonly OfflinePart[]
   }
 }
 
@@ -173,7 +173,7 @@ export function contentLines(
           `Redis writes that only these members had are left out, because they are down or lag: ${absent}`,
           'Their last always-writable transactions can be there in part.',
         ]),
-    ...olderLines(older),
+    ...offlineLines(older),
   ]
 }
 
@@ -181,11 +181,11 @@ export function jobsText({ jobCount, queueCount }: JobCounts): string {
   return `${counted(jobCount, 'job')} in ${counted(queueCount, 'queue')}`
 }
 
-export function olderLines(older: readonly OlderPart[]): readonly string[] {
+export function offlineLines(older: readonly OfflinePart[]): readonly string[] {
   if (older.length === 0) return []
   return [
     'These groups were offline, so their data is older, or missing:',
-    ...older.map((part) => `  ${describeOlder(part)}`),
+    ...older.map((part) => `  ${describeOfflinePart(part)}`),
   ]
 }
 

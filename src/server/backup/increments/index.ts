@@ -9,7 +9,8 @@
  *   CRDT updates.
  * - row: a small piece of state that is replaced, such as a lease, a user or a committed offset.
  * - cursor: where each series ends. It names no replica, so any voter can continue from it.
- * - older part: the data of an offline group. Increments leave it out, and keep its place in the cursor.
+ * - offline part: the data of an offline group. Increments leave it out, and keep its place in the cursor.
+ *   The stored formats list these parts under the name `older`.
  *
  * Invariants
  * 1. The nodes keep little for the backup. A series that they can no longer continue is restarted with all its data.
@@ -19,7 +20,7 @@
  *    before its outage.
  *
  * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
- * `offline-watch` finds offline groups, and `older-parts` has the rules for their data.
+ * `offline-watch` finds offline groups, and `offline-parts` has the rules for their data.
  * `effect-replay` joins Redis effects with their base. `part-replay` is for the restore of one part.
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
@@ -34,14 +35,14 @@ export {
   groupsOf,
   hasData,
   isAmong,
-  type OlderPart,
+  type OfflinePart,
   oldestMsOf,
   partitionGroupsIn,
-} from './older-parts.ts'
+} from './offline-parts.ts'
 export { type ReplayedPart, replayedRevision, replayedTopicId, spoolFor } from './part-replay.ts'
 export { effectSeries } from './redis-changes.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'
-export { olderParts, pendingSeries, Replay, type Spool } from './replay.ts'
+export { offlineParts, pendingSeries, Replay, type Spool } from './replay.ts'
 export {
   type Cursor,
   type IncrementEnd,

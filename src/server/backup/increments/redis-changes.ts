@@ -6,7 +6,7 @@ import type { LogPosition } from '../../../redis-raft/log/index.ts'
 import { groupEntryName, redisGroupNumber } from '../../../redis-raft/service/index.ts'
 import { type Databases, savedMode, savedRedisCatalog } from '../../redis/index.ts'
 import { encodeJson, type Frames, frameOf } from './frames.ts'
-import { groupsOf, type OlderPart, olderShards } from './older-parts.ts'
+import { groupsOf, type OfflinePart, offlineShards } from './offline-parts.ts'
 import type { RowKind, RowSet } from './row-set.ts'
 
 /** Log positions by the number of the Redis group. */
@@ -62,12 +62,12 @@ export async function* redisChanges(
   { catalog, databases: { consistent, sharded }, follower }: RedisSources,
   { saved, offline, known }: RedisRequest,
   rows: RowSet,
-): Frames<SavedGroups & { readonly older: readonly OlderPart[] }> {
+): Frames<SavedGroups & { readonly older: readonly OfflinePart[] }> {
   const mode = await savedMode(catalog)
   const isOffline = (group: number): boolean => offline.includes(group)
   const shards = await sharded.settled(isOffline)
   const starts = shards.map(({ group, first }) => ({ group: group.number, first }))
-  const older = olderShards(starts, offline, known)
+  const older = offlineShards(starts, offline, known)
   const children = older.flatMap((part) => part.children ?? [])
   const layout: RedisLayout = {
     isConsistent: mode.isConsistent,

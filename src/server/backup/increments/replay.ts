@@ -1,7 +1,7 @@
 import { copyBytes, QuorateError } from '../../../base/util/index.ts'
 import { type BackupRow, LastRows } from '../../../kafka/backup/index.ts'
 import { decodeJson, type Frame, framesIn } from './frames.ts'
-import { groupsOf, type OlderPart, olderRow, partitionGroupsIn } from './older-parts.ts'
+import { groupsOf, type OfflinePart, offlinePartsRow, partitionGroupsIn } from './offline-parts.ts'
 import { momentRow, topicRows } from './topic-changes.ts'
 
 /** Named lists of chunks, which need not fit into memory. */
@@ -78,7 +78,7 @@ export class Replay {
 
   /** Remembers the rows of the topics before an increment deletes those of groups that have gone offline. */
   #keepRows(offline: readonly number[]): void {
-    const before = olderParts(this)
+    const before = offlineParts(this)
     const known = groupsOf(before)
     if (this.#hasAllRows && offline.some((group) => !known.includes(group)))
       this.lastRows.add(this.topicList(), partitionGroupsIn(before))
@@ -112,7 +112,7 @@ export class Replay {
 }
 
 /** Returns the offline parts of the last increment that was replayed. */
-export function olderParts(replay: Replay): readonly OlderPart[] {
-  const row = replay.find(olderRow.prefix)
+export function offlineParts(replay: Replay): readonly OfflinePart[] {
+  const row = replay.find(offlinePartsRow.prefix)
   return row === undefined ? [] : decodeJson(row)
 }

@@ -11,7 +11,7 @@ import { encodeJson, type Frame, type Frames, frameOf, writeFrame } from './fram
 import { JobChanges } from './job-changes.ts'
 import { cutKeys, type KeyCut } from './key-changes.ts'
 import { OfflineWatch } from './offline-watch.ts'
-import { dated, groupsOf, type OlderPart, olderRow, withoutUnsaved } from './older-parts.ts'
+import { dated, groupsOf, type OfflinePart, offlinePartsRow, withoutUnsaved } from './offline-parts.ts'
 import { type RedisCounts, type RedisPositions, redisChanges } from './redis-changes.ts'
 import { RowSet } from './row-set.ts'
 import { endsOf, needsCompacted, type PartitionEnds, topicChanges } from './topic-changes.ts'
@@ -25,7 +25,7 @@ export interface Cursor {
   /** The last key counts, which stand in while a Redis group is offline. */
   readonly keyCounts?: RedisCounts['keyCounts']
   /** The offline parts. Their positions in this cursor stay where they were last read. */
-  readonly older?: readonly OlderPart[]
+  readonly older?: readonly OfflinePart[]
 }
 
 export interface IncrementRequest {
@@ -180,7 +180,7 @@ export class IncrementSource {
         ...(older.length > 0 && { older }),
       }
       if (after === undefined) return cursor
-      yield* rows.update(olderRow, older.length > 0 ? [JSON.stringify(older)] : [])
+      yield* rows.update(offlinePartsRow, older.length > 0 ? [JSON.stringify(older)] : [])
       this.#rows = rows
       this.#jobs.saved()
       this.#isUnsettled = Object.entries(partitions).some(([name, end]) => end !== saved?.partitions[name])
@@ -198,7 +198,7 @@ export class IncrementSource {
     { increment, beginning, offline }: Beginning,
     saved: Cursor | undefined,
     rows: RowSet,
-  ): Frames<Pick<Cursor, 'revision' | 'partitions'> & { readonly older: readonly OlderPart[] }> {
+  ): Frames<Pick<Cursor, 'revision' | 'partitions'> & { readonly older: readonly OfflinePart[] }> {
     const { core, backups, time } = this.#options
     const ends = saved?.partitions ?? {}
     const open: { keys?: KeyCut; jobs?: Iterable<Frame | undefined>; topics?: OpenTopics } = {}

@@ -10,8 +10,8 @@ import {
 import { readBatchHeader, splitBatches } from '../../../kafka/codec/index.ts'
 import { decodeJson } from './frames.ts'
 import { type KeysHead, keysHeadRow } from './key-changes.ts'
-import { partitionGroupsIn } from './older-parts.ts'
-import { olderParts, type Replay } from './replay.ts'
+import { partitionGroupsIn } from './offline-parts.ts'
+import { offlineParts, type Replay } from './replay.ts'
 import { factSeries, type RecordFacts, recordSeries, registryRows } from './topic-changes.ts'
 
 interface Place {
@@ -37,7 +37,7 @@ export async function replayedTopics(
     if (row.kind === 'partition' && !replay.isRestarted(recordSeries(row.name))) continued.set(row.name, row)
   for (const row of replay.lastRows.complete(
     replay.topicList(),
-    partitionGroupsIn(olderParts(replay)),
+    partitionGroupsIn(offlineParts(replay)),
     base,
   )) {
     if (row.kind === 'partition' && place.isWanted?.(row.name) === false) continue

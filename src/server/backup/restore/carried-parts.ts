@@ -28,8 +28,8 @@ import {
   groupsOf,
   hasData,
   isAmong,
-  type OlderPart,
-  olderParts,
+  type OfflinePart,
+  offlineParts,
   partitionGroupsIn,
   pendingSeries,
   Replay,
@@ -44,12 +44,12 @@ import { readStateInStore, type SavedState } from './saved-parts.ts'
 
 interface Carrying {
   readonly store: BackupStore
-  readonly older: readonly OlderPart[]
+  readonly older: readonly OfflinePart[]
   /** A local directory. It needs room for the parts' Redis data, twice their records since the last base, and one increment. */
   readonly scratch: string
 }
 
-/** What the store has of the older parts. */
+/** What the store has of the offline parts. */
 interface SavedParts {
   readonly rows: readonly BackupRow[]
   /** Yields the batches of a partition, beginning with the file that contains `offset`. */
@@ -93,7 +93,7 @@ export async function withCarriedParts<Result>(
 
 async function savedParts(
   { manifest, directory, disk, stored }: SavedState,
-  older: readonly OlderPart[],
+  older: readonly OfflinePart[],
 ): Promise<SavedParts> {
   const { backup, addIncrements, stored: files } = present(stored, 'the state is in a store').source
   const { topics } = partPaths(directory, manifest.number)
@@ -117,7 +117,7 @@ async function savedParts(
   // The increments are replayed only if the last base does not have all the parts as of the same time.
   if (!older.every((part) => isAmong(part, backup.older ?? []))) {
     await present(addIncrements, 'the backup is a base')(replay)
-    if (!older.every((part) => isAmong(part, olderParts(replay))))
+    if (!older.every((part) => isAmong(part, offlineParts(replay))))
       throw new QuorateError('conflict', 'an offline group has returned while the base began')
     rows = await replayedTopics(replay, rows, { disk, ...topics, isWanted: (name) => partitions.has(name) })
   }
@@ -166,7 +166,7 @@ async function* piecesOf(files: StoredDirectory, path: string): AsyncGenerator<U
   }
 }
 
-function completed(source: ClusterSource, older: readonly OlderPart[], saved: SavedParts): ClusterSource {
+function completed(source: ClusterSource, older: readonly OfflinePart[], saved: SavedParts): ClusterSource {
   const offline = groupsOf(partitionGroupsIn(older))
   const starts = new Map<string, number>()
   return {
@@ -201,7 +201,7 @@ function completed(source: ClusterSource, older: readonly OlderPart[], saved: Sa
  */
 async function* withImages(
   messages: ReturnType<ClusterSource['redis']>,
-  older: readonly OlderPart[],
+  older: readonly OfflinePart[],
   saved: SavedParts,
 ): ReturnType<ClusterSource['redis']> {
   const nothing = { updates: emptyBytes, image: emptyBytes, summary: '' }

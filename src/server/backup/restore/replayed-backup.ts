@@ -26,7 +26,7 @@ import {
 import {
   addRedisBase,
   hasData,
-  olderParts,
+  offlineParts,
   partitionGroupsIn,
   Replay,
   replayedJobs,
@@ -65,7 +65,7 @@ export async function replayOnto(
   const keys = await withBackup(paths.keys, 'required', describeKeys)
 
   const { rows } = await openTopicBackup(disk, old.topics.directory, old.topics.list)
-  const older = olderParts(replay).filter(hasData)
+  const older = offlineParts(replay).filter(hasData)
   const replayed = beyondUnsavedTransactions(
     await replayedTopics(replay, rows, { disk, ...paths.topics }),
     partitionGroupsIn(older),

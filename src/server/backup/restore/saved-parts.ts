@@ -4,7 +4,7 @@ import type { Disk } from '../../../base/io/index.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
 import { type Manifest, readManifest } from '../files/index.ts'
-import { type OlderPart, Replay, type ReplayedPart, spoolFor } from '../increments/index.ts'
+import { type OfflinePart, Replay, type ReplayedPart, spoolFor } from '../increments/index.ts'
 import {
   type BackupStore,
   planRestore,
@@ -30,7 +30,7 @@ export interface SavedState {
 export interface SavedPart {
   readonly savedAt: string
   /** The offline parts, whose data is older than `savedAt`. */
-  readonly older?: readonly OlderPart[]
+  readonly older?: readonly OfflinePart[]
   /** Reads all that the restore will read. Error: `data-damaged`. */
   check(): Promise<void>
 }

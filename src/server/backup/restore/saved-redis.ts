@@ -6,14 +6,14 @@ import { slotCount } from '../../../redis/structures/index.ts'
 import { imagesIn, redisGroupNumber } from '../../redis/index.ts'
 import { decodeModeRecord, modeRecordName } from '../../redis-mode/index.ts'
 import {
-  olderLines,
+  offlineLines,
   partPaths,
   type RedisParts,
   type RedisPaths,
   readRedis,
   saveRedis,
 } from '../files/index.ts'
-import { addRedisBase, type OlderPart, olderParts, replayedRedis } from '../increments/index.ts'
+import { addRedisBase, type OfflinePart, offlineParts, replayedRedis } from '../increments/index.ts'
 import { type DatabaseSurvey, missingDatabaseText, type RedisDatabase } from '../part-plans/index.ts'
 import {
   type Buckets,
@@ -61,7 +61,7 @@ export async function readSavedRedis(
   const saved = surveyDatabase(database, Date.now())
   if (saved.keyCount === 0) {
     const others = databasesWithData(files, state).filter((each) => each !== wanted)
-    const text = [missingDatabaseText(wanted, { savedAt, others }), ...olderLines(older)].join('\n')
+    const text = [missingDatabaseText(wanted, { savedAt, others }), ...offlineLines(older)].join('\n')
     throw new QuorateError('file-not-found', text)
   }
   const source = `${(isAlwaysWritable ? redis : consistent)?.sha256}-${wanted}`
@@ -73,7 +73,7 @@ export async function readSavedRedis(
 async function redisFilesOf(
   state: SavedState,
   hasUpdates: boolean,
-): Promise<RedisFiles & { savedAt: string; older: readonly OlderPart[] }> {
+): Promise<RedisFiles & { savedAt: string; older: readonly OfflinePart[] }> {
   const { manifest, directory, disk } = state
   const { redis, consistent } = manifest.parts
   const base = partPaths(directory, manifest.number)
@@ -97,7 +97,7 @@ async function redisFilesOf(
   const paths = partPaths(directory, manifest.number + 1)
   return {
     savedAt,
-    older: olderParts(replay),
+    older: offlineParts(replay),
     parts: await saveRedis(replayedRedis(replay), disk, paths),
     paths,
   }

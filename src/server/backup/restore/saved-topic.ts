@@ -13,7 +13,7 @@ import {
   type TopicBackup,
 } from '../../../kafka/backup/index.ts'
 import { partPaths } from '../files/index.ts'
-import { type OlderPart, olderParts, replayedTopicId, replayedTopics } from '../increments/index.ts'
+import { type OfflinePart, offlineParts, replayedTopicId, replayedTopics } from '../increments/index.ts'
 import { missingTopicText, sizeText } from '../part-plans/index.ts'
 import { foreignPartError } from './checked-backup.ts'
 import { timeText } from './restore-time.ts'
@@ -44,7 +44,7 @@ export async function readSavedTopic(
   if (saved !== undefined)
     return {
       savedAt,
-      older: (replay ? olderParts(replay) : []).flatMap((each) => ofTopic(each, name)),
+      older: (replay ? offlineParts(replay) : []).flatMap((each) => ofTopic(each, name)),
       saved,
       files: { disk, directory },
       check: () => checkRecords(disk, { ...base, rows: saved.partitions }),
@@ -73,7 +73,7 @@ async function openTopics(state: SavedState): Promise<{ base: TopicBackup; direc
   return { base, directory }
 }
 
-function ofTopic({ group, savedMs, topics = {} }: OlderPart, name: string): OlderPart[] {
+function ofTopic({ group, savedMs, topics = {} }: OfflinePart, name: string): OfflinePart[] {
   const own = Object.entries(topics).filter(([topic]) => topic === name)
   return own.length === 0 ? [] : [{ group, savedMs, topics: Object.fromEntries(own) }]
 }

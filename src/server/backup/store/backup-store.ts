@@ -7,7 +7,7 @@ import {
   QuorateError,
   utf8Decode,
 } from '../../../base/util/index.ts'
-import { hasData, type OlderPart } from '../increments/index.ts'
+import { hasData, type OfflinePart } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
 import { encrypted, keyIdOf, type Objects, storedBytesOf } from './encryption.ts'
 import {
@@ -37,7 +37,7 @@ export interface SaveRequest {
   /** Only for a base. Called when all files are written, it returns the place of the base in the timeline. */
   readonly link?: (wholeBytes: number) => Promise<TimelineLink>
   /** Only for a base: the offline parts, which are copied from the store. */
-  readonly older?: readonly OlderPart[]
+  readonly older?: readonly OfflinePart[]
   /** Whether a new file with this name goes into a pack if it is small. The next backup cannot inherit packed files. */
   readonly isPacked?: (name: string) => boolean
 }

@@ -9,8 +9,8 @@ import { sleep } from '../../../base/io/index.ts'
 import { ByteWriter, messageOf, present, QuorateError } from '../../../base/util/index.ts'
 import { writeDurably } from '../../../kafka/backup/index.ts'
 import { frameOf, writeFrame } from '../increments/frames.ts'
-import { type IncrementPart, type IncrementRequest, type OlderPart, Replay } from '../increments/index.ts'
-import { dated } from '../increments/older-parts.ts'
+import { type IncrementPart, type IncrementRequest, type OfflinePart, Replay } from '../increments/index.ts'
+import { dated } from '../increments/offline-parts.ts'
 import {
   announced,
   type BackupRecord,
@@ -57,7 +57,7 @@ class Story {
   /** What the next attempts at an increment do after their numbers. */
   readonly twists: ('large' | 'large and failing')[] = []
   /** What the increments leave out. */
-  older: readonly OlderPart[] = []
+  older: readonly OfflinePart[] = []
   duringBase: () => Promise<void> = async () => undefined
   /** The count in each base, by the time when it began. */
   readonly #bases = new Map<number, number>()

@@ -1,9 +1,9 @@
 import { messageOf, present, QuorateError } from '../../../base/util/index.ts'
-import { hasData, isAmong, type OlderPart, oldestMsOf } from '../increments/index.ts'
+import { hasData, isAmong, type OfflinePart, oldestMsOf } from '../increments/index.ts'
 import { isOwnMark, type Progress } from '../schedule/index.ts'
 import type { BackupStore, SaveRequest } from './backup-store.ts'
 import { IncrementWriter, type IncrementWriterOptions } from './increment-writer.ts'
-import { describeOlder } from './older-text.ts'
+import { describeOfflinePart } from './offline-text.ts'
 import { type BaseState, checkMsOf, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
 import { type Loss, ReadBack, replacedProblem } from './read-back.ts'
 import { type Base, isBase, type TimelineLink } from './store-index.ts'
@@ -124,7 +124,7 @@ class ContinuousBackup {
    * Ends this attempt if a group has newly gone offline, because perhaps only this voter cannot reach it. The next voter goes on
    * without the group if it fares no better.
    */
-  #handOverIfOffline(before: readonly OlderPart[]): void {
+  #handOverIfOffline(before: readonly OfflinePart[]): void {
     const older = this.#writer.older.filter(hasData)
     if (older.some((part) => !isAmong(part, before)))
       throw new QuorateError('cluster-unhealthy', offlineProblem(older))
@@ -180,7 +180,7 @@ class ContinuousBackup {
   /** Saves a base before the regular increments begin, because nothing could be restored from them without one. */
   async #saveFirstBase(): Promise<Base> {
     await this.#writer.begin()
-    this.#writer.forgetOlder()
+    this.#writer.forgetOfflineCopies()
     await this.#saveBase(() => this.#writer.add(true))
     const { backups } = await this.#options.store.index()
     return present(backups.findLast(isBase), 'the base is in the index')
@@ -243,6 +243,6 @@ class ContinuousBackup {
   }
 }
 
-function offlineProblem(older: readonly OlderPart[]): string {
-  return `it goes on without the groups that are offline, and has ${older.map(describeOlder).join('; ')}`
+function offlineProblem(older: readonly OfflinePart[]): string {
+  return `it goes on without the groups that are offline, and has ${older.map(describeOfflinePart).join('; ')}`
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { sleep, type Time } from '../../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
-import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest, OlderPart } from '../increments/index.ts'
+import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest, OfflinePart } from '../increments/index.ts'
 import { markOf } from '../schedule/index.ts'
 import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
 
@@ -28,7 +28,7 @@ export class IncrementWriter {
   #end: TimelineEnd
   /** Where the next increment begins. It is ahead of the last commit after increments without changes, which are not stored. */
   #cursor: Cursor | undefined
-  /** The cursor has all writes that were acknowledged by then, except in its older parts. */
+  /** The cursor has all writes that were acknowledged by then, except in its offline parts. */
   #savedMs: number | undefined
   /** The wall clock less the monotonic one, at the last commit of this writer. */
   #clockOffsetMs: number | undefined
@@ -54,12 +54,12 @@ export class IncrementWriter {
   }
 
   /** The offline parts of the last increment. */
-  get older(): readonly OlderPart[] {
+  get older(): readonly OfflinePart[] {
     return this.#cursor?.older ?? []
   }
 
   /** Marks the offline parts as having no copy, for a store without a base. They are saved in full when their groups return. */
-  forgetOlder(): void {
+  forgetOfflineCopies(): void {
     const older = this.older.map((part) => ({ ...part, savedMs: undefined }))
     if (this.#cursor !== undefined && older.length > 0) this.#cursor = { ...this.#cursor, older }
   }

@@ -19,13 +19,13 @@
  * Files in reading order: `store-index` (with the rules of retention and choice), `backup-store`, `stored-directory`,
  * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`, `read-back`,
  * `content-check`. A restore uses `restore-plan` and `clock-steps`. `directory-store` stands in for S3, and `open-store` chooses
- * between them. `older-text` names the data of offline groups. Format: docs/internals/formats/backups.md.
+ * between them. `offline-text` names the data of offline groups. Format: docs/internals/formats/backups.md.
  */
 export { BackupStore, type SaveRequest } from './backup-store.ts'
 export { decodeChecked, encodeChecked } from './checked-json.ts'
 export { type BackupEvent, backUpContinuously, type ContinuousBackupOptions } from './continuous-backup.ts'
 export { readBackupKey } from './encryption.ts'
-export { describeOlder } from './older-text.ts'
+export { describeOfflinePart } from './offline-text.ts'
 export { openBackupStore } from './open-store.ts'
 export { planRestore, type RestorePlan, readPlanned, type StateSource } from './restore-plan.ts'
 export type { StoredDirectory } from './stored-directory.ts'

@@ -25,7 +25,7 @@ export interface StoredBackup {
   readonly bytes: number
   /** Absent in a backup that was saved by hand. */
   readonly timeline?: TimelineLink
-  /** The groups that were offline, as `OlderPart` has them. The index is not encrypted, so it does not name their data. */
+  /** The groups that were offline, as `OfflinePart` has them. The index is not encrypted, so it does not name their data. */
   readonly older?: readonly { readonly group: number; readonly savedMs?: number | undefined }[]
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { ByteWriter } from '../../../base/util/index.ts'
 import { frameOf, writeFrame } from './frames.ts'
-import { dated, olderShards, withoutUnsaved } from './older-parts.ts'
+import { dated, offlineShards, withoutUnsaved } from './offline-parts.ts'
 
 test('a part keeps the time of its last increment, also after a split', () => {
   const before = [
@@ -40,11 +40,11 @@ test('a shard stays as it was saved while it or a shard that has split from it i
     { group: 2, first: 200 },
   ]
   for (const offline of [[1], [3], [1, 3]])
-    assert.deepEqual(olderShards(shards, offline, new Set([1, 2])), [
+    assert.deepEqual(offlineShards(shards, offline, new Set([1, 2])), [
       { group: 1, redisSlots: [0, 200], children: [3] },
     ])
   for (const known of [[], [1, 2, 3]])
-    assert.deepEqual(olderShards(shards, [3], new Set(known)), [
+    assert.deepEqual(offlineShards(shards, [3], new Set(known)), [
       { group: 3, redisSlots: [100, 200], children: [] },
     ])
 })

@@ -6,7 +6,7 @@ import { slotCount } from '../../../redis/structures/index.ts'
 import type { RowKind } from './row-set.ts'
 
 /** The data of an offline group: a partition group, a Redis shard, or the unsharded Redis databases. */
-export interface OlderPart extends Partial<OfflineGroup> {
+export interface OfflinePart extends Partial<OfflineGroup> {
   readonly group: number
   /** The backup has its writes up to this time. Undefined: it has no copy, so a restore leaves the part empty. */
   readonly savedMs?: number | undefined
@@ -21,35 +21,35 @@ export interface OlderPart extends Partial<OfflineGroup> {
 interface Places {
   readonly partitions: Readonly<Record<string, unknown>>
   readonly redis: Readonly<Record<number, unknown>>
-  readonly older?: readonly OlderPart[]
+  readonly older?: readonly OfflinePart[]
 }
 
 /** The row that lists the offline parts as JSON. It exists only while a group is offline. */
-export const olderRow: RowKind<string> = { prefix: 'older', nameOf: () => '', encode: utf8Encode }
+export const offlinePartsRow: RowKind<string> = { prefix: 'older', nameOf: () => '', encode: utf8Encode }
 
 /** The groups that are not read for these parts. */
-export function groupsOf(parts: readonly OlderPart[]): number[] {
+export function groupsOf(parts: readonly OfflinePart[]): number[] {
   return parts.flatMap(({ group, children = [] }) => [group, ...children])
 }
 
-export function partitionGroupsIn(parts: readonly OlderPart[]): OfflineGroup[] {
+export function partitionGroupsIn(parts: readonly OfflinePart[]): OfflineGroup[] {
   return parts.flatMap(({ group, partitions, topics = {}, coordinatorSlots = [] }) =>
     partitions === undefined ? [] : [{ group, partitions, topics, coordinatorSlots }],
   )
 }
 
 /** False for a partition group that has neither partitions nor coordinator slots. */
-export function hasData({ partitions, coordinatorSlots = [] }: OlderPart): boolean {
+export function hasData({ partitions, coordinatorSlots = [] }: OfflinePart): boolean {
   return partitions === undefined || partitions.length + coordinatorSlots.length > 0
 }
 
 /** Whether `parts` has the group of `part` with the same `savedMs`. */
-export function isAmong(part: OlderPart, parts: readonly Pick<OlderPart, 'group' | 'savedMs'>[]): boolean {
+export function isAmong(part: OfflinePart, parts: readonly Pick<OfflinePart, 'group' | 'savedMs'>[]): boolean {
   return parts.some(({ group, savedMs }) => group === part.group && savedMs === part.savedMs)
 }
 
 /** Returns the earliest `savedMs` of the parts, or undefined if one of them has no copy. */
-export function oldestMsOf(parts: readonly Pick<OlderPart, 'savedMs'>[]): number | undefined {
+export function oldestMsOf(parts: readonly Pick<OfflinePart, 'savedMs'>[]): number | undefined {
   const times = parts.flatMap(({ savedMs }) => savedMs ?? [])
   return times.length < parts.length ? undefined : Math.min(...times)
 }
@@ -58,7 +58,7 @@ export function oldestMsOf(parts: readonly Pick<OlderPart, 'savedMs'>[]): number
  * Returns `part` with its `savedMs`. That is `lastMs`, the time of the last increment, unless its data was already among the
  * offline parts `before`, perhaps in another group. Then it is the earliest time of those parts.
  */
-export function dated(part: OlderPart, before: readonly OlderPart[], lastMs: number | undefined): OlderPart {
+export function dated(part: OfflinePart, before: readonly OfflinePart[], lastMs: number | undefined): OfflinePart {
   const own = new Set([...(part.partitions ?? []), ...(part.coordinatorSlots ?? [])])
   const related = before.filter(
     ({ group, partitions = [], coordinatorSlots = [] }) =>
@@ -80,11 +80,11 @@ export function withoutUnsaved<Cursor extends Places>(cursor: Cursor): Cursor {
  * Returns the offline parts among the shards. A shard that is not `known` has split from the one before it since the last
  * increment, so the backup has its keys in that parent. If the parent or a child is offline, none of them may replace that copy.
  */
-export function olderShards(
+export function offlineShards(
   shards: readonly ShardStart[],
   offline: readonly number[],
   known: ReadonlySet<number>,
-): OlderPart[] {
+): OfflinePart[] {
   const families: { readonly parent: ShardStart; readonly children: number[] }[] = []
   for (const shard of shards) {
     const last = families.at(-1)
@@ -92,7 +92,7 @@ export function olderShards(
       last.children.push(shard.group)
     else families.push({ parent: shard, children: [] })
   }
-  return families.flatMap(({ parent: { group, first }, children }, at): OlderPart[] => {
+  return families.flatMap(({ parent: { group, first }, children }, at): OfflinePart[] => {
     if (![group, ...children].some((each) => offline.includes(each))) return []
     return [{ group, redisSlots: [first, families[at + 1]?.parent.first ?? slotCount], children }]
   })

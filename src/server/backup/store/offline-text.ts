@@ -1,9 +1,9 @@
-import type { OlderPart } from '../increments/index.ts'
+import type { OfflinePart } from '../increments/index.ts'
 
 const shownTopicsMax = 10
 
 /** Such as "group 3 as of 2026-12-24T13:05:30.000Z: orders (partitions 0, 2)". */
-export function describeOlder(part: OlderPart): string {
+export function describeOfflinePart(part: OfflinePart): string {
   const { group, topics = {}, coordinatorSlots = [], redisSlots, hasDatabases } = part
   const names = Object.entries(topics).map(
     ([topic, numbers]) => `${topic} (partition${numbers.length === 1 ? '' : 's'} ${numbers.join(', ')})`,
