@@ -105,7 +105,7 @@ export interface NodeFacts {
     readonly urls: readonly string[]
     readonly cause: string
   }[]
-  /** Why it gives up its leaderships: causes of `server/sickness`. */
+  /** Why it gives up its leaderships: causes of `server/degradation`. */
   readonly sickness?: readonly string[]
   readonly restarts?: readonly ProcessRestarts[]
   /** Only while it refuses writes for lack of memory: the part of the budget that is in use. */

@@ -15,7 +15,7 @@ export function serviceFindings({ name, facts }: CheckedNode, checkup: Checkup):
   if (typeof facts === 'string') return []
   const own = [
     ...aboutReadiness(facts, checkup),
-    ...aboutSickness(facts),
+    ...aboutDegradation(facts),
     ...aboutPeers(facts),
     ...aboutRestarts(facts),
     ...aboutProvider(facts),
@@ -38,7 +38,7 @@ function* aboutReadiness({ failedChecks = [] }: NodeFacts, { hasLeader }: Checku
   }
 }
 
-function* aboutSickness({ sickness = [] }: NodeFacts): Iterable<Own> {
+function* aboutDegradation({ sickness = [] }: NodeFacts): Iterable<Own> {
   if (sickness.length === 0) return
   yield {
     level: 'warning',

@@ -1,4 +1,4 @@
-// Whether every Raft group keeps its majority when a node stops, and does not come to depend on a sick node.
+// Whether every Raft group keeps its majority when a node stops, and does not come to depend on a degraded node.
 import type { CheckedReplica, Checkup, Finding } from './contract.ts'
 
 interface Quorum {
@@ -7,7 +7,7 @@ interface Quorum {
   /** The voters that could form a majority now. */
   readonly current: CheckedReplica['voters']
   /** Those of the current voters that are degraded. */
-  readonly sick: readonly { readonly node: string; readonly sickness: string }[]
+  readonly degraded: readonly { readonly node: string; readonly sickness: string }[]
   readonly isSettled: boolean
 }
 
@@ -60,7 +60,7 @@ function obstacleIn(quorum: Quorum, name: string): string | undefined {
   if (!isSettled) return 'must first finish a change of replicas'
   if (current.length < majorityOf(voters)) return 'cannot confirm a majority now'
   if (current.filter(({ node }) => node !== name).length >= majorityOf(voters))
-    return neededSick(quorum, name)
+    return neededDegraded(quorum, name)
   const missing = voters.filter((voter) => !current.includes(voter)).map(({ node }) => node)
   const cause = missing.length === 0 ? 'too few replicas' : `down or behind: ${missing.sort().join(', ')}`
   return `would lose the majority (${cause})`
@@ -70,11 +70,11 @@ function obstacleIn(quorum: Quorum, name: string): string | undefined {
  * Returns an obstacle if the stop would make the majority depend on a degraded node. If it does already, a restart makes nothing
  * worse, and may be the cure.
  */
-function neededSick({ voters, current, sick }: Quorum, name: string): string | undefined {
-  const well = current.filter(({ node }) => sick.every((other) => other.node !== node))
-  const left = well.filter(({ node }) => node !== name)
-  if (well.length < majorityOf(voters) || left.length >= majorityOf(voters)) return undefined
-  const causes = new Set(sick.map(({ node, sickness }) => `${node}: ${sickness}`))
+function neededDegraded({ voters, current, degraded }: Quorum, name: string): string | undefined {
+  const healthy = current.filter(({ node }) => degraded.every((other) => other.node !== node))
+  const left = healthy.filter(({ node }) => node !== name)
+  if (healthy.length < majorityOf(voters) || left.length >= majorityOf(voters)) return undefined
+  const causes = new Set(degraded.map(({ node, sickness }) => `${node}: ${sickness}`))
   return `would depend on a sick node (${[...causes].sort().join('; ')})`
 }
 
@@ -91,7 +91,7 @@ function quorumsOf(nodes: Checkup['nodes']): Quorum[] {
       voters,
       isSettled,
       current: voters.filter((voter) => current.some(({ id }) => id === voter.id)),
-      sick: voters.flatMap(({ id, node }) => {
+      degraded: voters.flatMap(({ id, node }) => {
         const sickness = current.find((replica) => replica.id === id)?.sickness
         return sickness === undefined ? [] : { node, sickness }
       }),

@@ -1,5 +1,5 @@
 import type { BudgetStatus } from '../budget/index.ts'
-import { type SickCause, sickCauses } from '../sickness/index.ts'
+import { type DegradationCause, degradationCauses } from '../degradation/index.ts'
 import type { Family } from './metric-text.ts'
 
 export function budgetFamilies({ memory, disk, shortages }: BudgetStatus): readonly Family[] {
@@ -27,11 +27,11 @@ export function budgetFamilies({ memory, disk, shortages }: BudgetStatus): reado
   ]
 }
 
-export function sicknessFamily(causes: readonly SickCause[]): Family {
+export function degradationFamily(causes: readonly DegradationCause[]): Family {
   return {
     name: 'quorate_node_sick',
     help: 'Whether this node avoids leading, for this cause.',
     type: 'gauge',
-    samples: sickCauses.map((cause) => ({ labels: { cause }, value: Number(causes.includes(cause)) })),
+    samples: degradationCauses.map((cause) => ({ labels: { cause }, value: Number(causes.includes(cause)) })),
   }
 }

@@ -9,7 +9,7 @@ import type { MeasuredBudget } from '../budget/index.ts'
 import type { ProcessRestarts } from '../checkup/index.ts'
 import { type DirectReport, directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { backupFamilies } from './backup-metrics.ts'
-import { budgetFamilies, sicknessFamily } from './budget-metrics.ts'
+import { budgetFamilies, degradationFamily } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
 import { clockFamily, peerFamilies, readinessFamily, readinessOf, restartFamily } from './health-metrics.ts'
 import { History } from './history.ts'
@@ -145,7 +145,7 @@ export class ServerMonitor implements StatusSource {
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),
-      sickness: wired.sickness.causes,
+      sickness: wired.degradation.causes,
       uptimeSeconds: (platform.time.monotonicMs() - this.#startedMs) / 1_000,
       members: membersViewOf(cluster.gossip, cluster.nodes),
     }
@@ -229,7 +229,7 @@ export class ServerMonitor implements StatusSource {
         memberAt: (address) => this.#memberAt(address),
       }),
       ...budgetFamilies(status.budget),
-      sicknessFamily(status.sickness),
+      degradationFamily(status.sickness),
       ...damageFamilies(damageOf(wired), this.damageReports),
       ...backupFamilies(wired),
       ...placementFamilies(wired),

@@ -29,7 +29,7 @@ export function serveReplicaChecks(wired: WiredNode): void {
       check(wired, number, group),
     )
     const [ofProcesses, checked] = await Promise.all([wired.processes.check(), Promise.all(checks)])
-    const sickness = ofProcesses ?? (wired.sickness.causes.join(', ') || undefined)
+    const sickness = ofProcesses ?? (wired.degradation.causes.join(', ') || undefined)
     const replicas = checked.map((replica) => ({ ...replica, sickness }))
     return utf8Encode(JSON.stringify({ replicas } satisfies Response))
   })

@@ -4,7 +4,7 @@ import type { ScrubStatus } from '../../replication/scrub/index.ts'
 import type { LogGauges } from '../../replication/wal/index.ts'
 import type { BudgetStatus } from '../budget/index.ts'
 import type { DatabasesStatus } from '../redis/index.ts'
-import type { SickCause } from '../sickness/index.ts'
+import type { DegradationCause } from '../degradation/index.ts'
 import type { LoopLag } from './loop-lag.ts'
 import type { TopicCounts } from './topic-measures.ts'
 
@@ -52,7 +52,7 @@ export interface ServerStatus {
   readonly memory: { readonly residentBytes: number; readonly heapUsedBytes: number }
   readonly budget: BudgetStatus
   /** Why this node is degraded, and gives up its leaderships if others are healthy. */
-  readonly sickness: readonly SickCause[]
+  readonly sickness: readonly DegradationCause[]
   readonly uptimeSeconds: number
   /** How this member sees all others. */
   readonly members: MembersView

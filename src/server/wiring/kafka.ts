@@ -11,7 +11,7 @@ import {
   type KafkaCounts,
   type KafkaServer,
 } from '../../kafka/server/index.ts'
-import type { Sickness } from '../sickness/index.ts'
+import type { Degradation } from '../degradation/index.ts'
 import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
 import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
@@ -38,12 +38,12 @@ export async function serveKafka(
     broker,
     access,
     cluster,
-    sickness,
+    degradation,
   }: {
     readonly broker: TopicBroker
     readonly access: KafkaAccess
     readonly cluster: Cluster
-    readonly sickness: Sickness
+    readonly degradation: Degradation
   },
 ): Promise<ServedKafka> {
   const { logger, kafkaNetwork: network, overrides } = platform
@@ -54,7 +54,7 @@ export async function serveKafka(
     broker,
     access,
     isCutOff: () =>
-      sickness.isIsolated && ![...cluster.replicas.all].some(({ group }) => group.isSettledLeader),
+      degradation.isIsolated && ![...cluster.replicas.all].some(({ group }) => group.isSettledLeader),
     settings: config.kafkaSettings,
     limits: overrides?.kafkaLimits ?? {},
   })

@@ -5,7 +5,7 @@ import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../
 import { HealthState } from '../../net/grpc/index.ts'
 import { type Group, groupProblems } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
-import type { Sickness } from '../sickness/index.ts'
+import type { Degradation } from '../degradation/index.ts'
 import { type Condition, canStoreWrites, conditionOf } from './condition.ts'
 import type { CoreHealth } from './core-health.ts'
 import type { ProcessHealth } from './process-health.ts'
@@ -51,7 +51,7 @@ interface MemberHealthOptions {
   readonly time: Time
   readonly quota: StoreQuota
   readonly processes?: ProcessHealth
-  readonly sickness: Pick<Sickness, 'check' | 'isolation' | 'isDiskHung' | 'isSlowerThanOthers'>
+  readonly degradation: Pick<Degradation, 'check' | 'isolation' | 'isDiskHung' | 'isSlowerThanOthers'>
   /** On a data node, whose group 0 is private. */
   readonly dataNode?: CoreHealth | undefined
   /** Records the time in which the leader responded. */
@@ -79,9 +79,9 @@ export class MemberHealth implements ProbedMember {
 
   constructor(options: MemberHealthOptions) {
     this.#options = options
-    const { group, time, dataNode, sickness } = options
+    const { group, time, dataNode, degradation } = options
     this.dataNode = dataNode && {
-      checkPeers: () => (this.#isServing ? sickness.isolation.problem : notServingText),
+      checkPeers: () => (this.#isServing ? degradation.isolation.problem : notServingText),
       isCoreFull: () => dataNode.isFull(),
     }
     this.alarms = new ClusterAlarms({ group, time, own: () => this.#ownAlarms() })
@@ -103,13 +103,13 @@ export class MemberHealth implements ProbedMember {
   }
 
   condition(): Condition {
-    const { group, dataNode, sickness } = this.#options
+    const { group, dataNode, degradation } = this.#options
     const status = group.status()
     // No write ends on a full disk either, but clients must still reach such a node to delete data.
-    const isHung = sickness.isDiskHung && !status.problems.includes(groupProblems.diskFull)
+    const isHung = degradation.isDiskHung && !status.problems.includes(groupProblems.diskFull)
     const problems = isHung ? [...status.problems, groupProblems.diskHung] : status.problems
     const own = conditionOf({ ...status, problems }, group.members(), this.alarms.list(), group.nodeId)
-    const diskProblem = own.diskProblem ?? (sickness.isSlowerThanOthers ? slowDiskText : undefined)
+    const diskProblem = own.diskProblem ?? (degradation.isSlowerThanOthers ? slowDiskText : undefined)
     return { ...own, hasLeader: (dataNode ?? own).hasLeader, diskProblem }
   }
 
@@ -185,7 +185,7 @@ export class MemberHealth implements ProbedMember {
 
   #refresh(): void {
     this.#options.quota.measure()
-    this.#options.sickness.check()
+    this.#options.degradation.check()
     this.#updateGrpc()
     void this.#exchangeAlarms()
     this.#timer = this.#options.time.startTimer(refreshMs, () => this.#refresh())

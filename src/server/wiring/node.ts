@@ -31,7 +31,7 @@ import { BackupSchedule, type RunBackup } from '../backup/schedule/index.ts'
 import { PatternRoleMigration } from '../migrations/index.ts'
 import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
-import { Sickness } from '../sickness/index.ts'
+import { Degradation } from '../degradation/index.ts'
 import { AutoCompaction } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
@@ -96,7 +96,7 @@ export class WiredNode implements GroupZero {
   readonly broker: TopicBroker
   readonly quota: StoreQuota
   readonly jobs: JobService
-  readonly sickness: Sickness
+  readonly degradation: Degradation
   readonly health: MemberHealth
   readonly processes: ProcessHealth
   readonly scrubber: Scrubber
@@ -220,11 +220,11 @@ export class WiredNode implements GroupZero {
         config.roleProcess === undefined ? undefined : await this.health.checkRoleProcess(),
     })
     this.processes = processes
-    const sickness = new Sickness({ ...platform, node, cluster: this.cluster })
-    this.sickness = sickness
+    const degradation = new Degradation({ ...platform, node, cluster: this.cluster })
+    this.degradation = degradation
     const { coreCalls } = this.cluster
     const dataNode = coreCalls && new CoreHealth(coreCalls)
-    this.health = parts.add(new MemberHealth({ ...common, processes, sickness, quota: this.quota, dataNode }))
+    this.health = parts.add(new MemberHealth({ ...common, processes, degradation, quota: this.quota, dataNode }))
     if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     const { compaction: policy } = config
@@ -282,7 +282,7 @@ export class WiredNode implements GroupZero {
     const { parts } = this
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
     const kafka = parts.addFront(
-      await serveKafka(config, platform, { ...topics, cluster, sickness: this.sickness }),
+      await serveKafka(config, platform, { ...topics, cluster, degradation: this.degradation }),
     )
     const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
     const environment = { ...platform.redis, targetRule }

@@ -30,9 +30,9 @@ const followerPatience = 6
  * finishes syncs does not hang, also if one write needs several of them.
  *
  * If the other disks are slow too, a new leader would not help. So this disk must then be behind for several times as long as
- * they take. The same holds after a slow write of its own, because a disk that is only slow is left to `server/sickness`, which
- * compares the reports of all nodes. A slow write of another group counts too. The groups share one log, so a write can wait for
- * that sync and then for its own.
+ * they take. The same holds after a slow write of its own, because a disk that is only slow is left to `server/degradation`,
+ * which compares the reports of all nodes. A slow write of another group counts too. The groups share one log, so a write can
+ * wait for that sync and then for its own.
  */
 export class DiskWatch {
   readonly #options: DiskWatchOptions

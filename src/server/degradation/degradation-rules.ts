@@ -1,7 +1,7 @@
 // The causes for which a node is degraded, and when each one counts.
 
-export const sickCauses = ['disk-space', 'memory', 'slow-disk', 'cut-off'] as const
-export type SickCause = (typeof sickCauses)[number]
+export const degradationCauses = ['disk-space', 'memory', 'slow-disk', 'cut-off'] as const
+export type DegradationCause = (typeof degradationCauses)[number]
 
 interface Traits {
   /** Higher is worse. A node with a shortage still serves most clients well, so it takes over from one that serves none well. */
@@ -12,7 +12,7 @@ interface Traits {
   readonly heldMs: number
 }
 
-const traits: Readonly<Record<SickCause, Traits>> = {
+const traits: Readonly<Record<DegradationCause, Traits>> = {
   'disk-space': { severity: 1, settleMs: 2_000, heldMs: 30_000 },
   memory: { severity: 1, settleMs: 2_000, heldMs: 30_000 },
   // A longer wait, because a needless election among slow disks could take very long.
@@ -23,15 +23,15 @@ const traits: Readonly<Record<SickCause, Traits>> = {
 
 /** The history of the causes of one node. */
 export class Episodes {
-  readonly #byCause = new Map<SickCause, { readonly beganMs: number; readonly lastMs: number }>()
+  readonly #byCause = new Map<DegradationCause, { readonly beganMs: number; readonly lastMs: number }>()
 
   /** What the node tells the others. */
-  get announced(): readonly SickCause[] {
-    return sickCauses.filter((cause) => this.#byCause.has(cause))
+  get announced(): readonly DegradationCause[] {
+    return degradationCauses.filter((cause) => this.#byCause.has(cause))
   }
 
   /** Takes the causes that the node has now. Returns those of them that have settled. */
-  update(found: readonly SickCause[], nowMs: number): readonly SickCause[] {
+  update(found: readonly DegradationCause[], nowMs: number): readonly DegradationCause[] {
     for (const [cause, { lastMs }] of this.#byCause)
       if (!found.includes(cause) && nowMs - lastMs >= traits[cause].heldMs) this.#byCause.delete(cause)
     return found.filter((cause) => {
@@ -43,12 +43,12 @@ export class Episodes {
 }
 
 /** Returns the highest severity of the causes. 0: healthy. */
-export function severityOf(causes: readonly SickCause[]): number {
+export function severityOf(causes: readonly DegradationCause[]): number {
   return Math.max(0, ...causes.map((cause) => traits[cause].severity))
 }
 
 /** Reads a gossip entry, such as `disk-space,slow-disk`. It ignores the causes of later versions. */
-export function decodeCauses(text: string): readonly SickCause[] {
+export function decodeCauses(text: string): readonly DegradationCause[] {
   const parts = text.split(',')
-  return sickCauses.filter((cause) => parts.includes(cause))
+  return degradationCauses.filter((cause) => parts.includes(cause))
 }

@@ -3,10 +3,10 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { Isolation } from './isolation.ts'
-import { decodeCauses, Episodes, type SickCause, severityOf } from './sickness-rules.ts'
+import { decodeCauses, Episodes, type DegradationCause, severityOf } from './degradation-rules.ts'
 import { SlowDisk } from './slow-disk.ts'
 
-interface SicknessOptions {
+interface DegradationOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'peers' | 'avoidAsLeaders'>
   readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'rpc' | 'coreCalls'>
   readonly time: Time
@@ -16,21 +16,21 @@ interface SicknessOptions {
 const gossipKey = 'sick'
 
 /** Tracks whether this node is degraded, and which others are. */
-export class Sickness {
+export class Degradation {
   readonly isolation: Isolation
   /** What the budget has found. */
-  shortages: readonly SickCause[] = []
+  shortages: readonly DegradationCause[] = []
   /** The settled causes for which this node hands over, if another is less degraded. */
-  causes: readonly SickCause[] = []
-  readonly #options: SicknessOptions
+  causes: readonly DegradationCause[] = []
+  readonly #options: DegradationOptions
   readonly #self: NodeId
   readonly #disk: SlowDisk
   readonly #episodes = new Episodes()
   /** What the processes of each live member have announced. */
-  #byMember: ReadonlyMap<NodeId, readonly SickCause[]> = new Map()
-  readonly #logged = new Set<SickCause>()
+  #byMember: ReadonlyMap<NodeId, readonly DegradationCause[]> = new Map()
+  readonly #logged = new Set<DegradationCause>()
 
-  constructor(options: SicknessOptions) {
+  constructor(options: DegradationOptions) {
     const { node, cluster } = options
     this.#options = options
     this.#self = node.group.nodeId
@@ -80,7 +80,7 @@ export class Sickness {
     }
     this.#log(own)
 
-    const byMember = new Map<NodeId, readonly SickCause[]>()
+    const byMember = new Map<NodeId, readonly DegradationCause[]>()
     for (const [id, causes] of announced.set(self, own)) {
       const member = nodes.memberOf(id)
       byMember.set(member, [...(byMember.get(member) ?? []), ...causes])
@@ -92,7 +92,7 @@ export class Sickness {
     })
   }
 
-  #findCauses(announced: ReadonlyMap<NodeId, readonly SickCause[]>): readonly SickCause[] {
+  #findCauses(announced: ReadonlyMap<NodeId, readonly DegradationCause[]>): readonly DegradationCause[] {
     this.#disk.check()
     this.isolation.check()
     // A main process counts as cut off if one of its role processes is. It would otherwise keep leading the groups that cannot
@@ -109,7 +109,7 @@ export class Sickness {
   }
 
   /** One line when a cause has settled, and one when the node may lead again. */
-  #log(announced: readonly SickCause[]): void {
+  #log(announced: readonly DegradationCause[]): void {
     const { logger } = this.#options
     for (const cause of this.causes) {
       if (!this.#logged.has(cause)) logger.log('warn', 'node-sick', { cause })

@@ -1,4 +1,4 @@
-// Slow disks and firewalls at whole nodes in virtual time. The simulator has sick nodes under load, and ../budget the shortages.
+// Slow disks and firewalls at whole nodes in virtual time. The simulator has degraded nodes under load, ../budget shortages.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
@@ -86,7 +86,7 @@ test('a slow disk is found and cured without any client, and meanwhile its node 
   startWrite(wiredOf(slow))
   await cluster.until(() => ledGroups(wiredOf(slow)).length === 0, 'it hands over', 10_000)
   await cluster.scheduler.run(40_000)
-  assert.deepEqual(wiredOf(slow).sickness.causes, ['slow-disk'])
+  assert.deepEqual(wiredOf(slow).degradation.causes, ['slow-disk'])
   assert.match(await unready(cluster, wiredOf(slow)), /^\[-\]disk failed: the disk is much slower/)
   assert.equal(await unready(cluster, wiredOf(other)), '')
   assert.match(await obstacles(cluster, wiredOf(other), other.name), new RegExp(slow.name))
@@ -113,7 +113,7 @@ test('while all disks are slow, the leader stays and all nodes are ready', async
     for (const node of cluster.nodes) assert.equal(wiredOf(node).health.condition().diskProblem, undefined)
   }
   for (const node of cluster.nodes) {
-    assert.deepEqual(wiredOf(node).sickness.causes, ['slow-disk'])
+    assert.deepEqual(wiredOf(node).degradation.causes, ['slow-disk'])
     assert.equal(wiredOf(node).node.raft.term, term)
   }
 })
@@ -153,7 +153,7 @@ test('a node whose new role processes are behind a firewall is never ready, hand
     await cluster.scheduler.run(500)
   }
   assert.match(await unready(cluster, third.main), /kafka-1: it is cut off from n1, n2: open .*n3:\d+/)
-  assert.deepEqual([third.main.sickness.causes, ledGroups(third.main)], [['cut-off'], []])
+  assert.deepEqual([third.main.degradation.causes, ledGroups(third.main)], [['cut-off'], []])
   assert.equal(await unready(cluster, first.main), '')
   const brokers = [{ host: 'n3', port: kafkaPort }]
   const client = new KafkaClient({
@@ -175,7 +175,7 @@ test('a node whose new role processes are behind a firewall is never ready, hand
   assert.equal(await obstacles(cluster, first.main, 'n1'), '')
 })
 
-test('a sick leader hands over although its group waits for a move', async (t) => {
+test('a degraded leader hands over although its group waits for a move', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new WiredHosts(3, ['--listen-redis-urls='])
   await cluster.switchAll('off')
@@ -195,9 +195,9 @@ test('a sick leader hands over although its group waits for a move', async (t) =
   const group = present(moving(), 'it moves')
   const leader = () => cluster.hosts.find((host) => host.isUp && ledGroups(host.main).includes(group))
   await cluster.until(() => leader() !== undefined, 'it has a leader')
-  const sick = present(leader(), 'it leads')
-  sick.main.sickness.shortages = ['disk-space']
-  await cluster.until(() => (leader() ?? sick) !== sick, 'it hands over', 4_000)
+  const degraded = present(leader(), 'it leads')
+  degraded.main.degradation.shortages = ['disk-space']
+  await cluster.until(() => (leader() ?? degraded) !== degraded, 'it hands over', 4_000)
   assert.notEqual(view.placements.get(group)?.former, undefined)
 })
 
@@ -224,7 +224,7 @@ test('all nodes hear of a cause with the next check, long before it has settled'
   await cluster.startAll()
   await cluster.scheduler.run(10_000)
   const nodes = cluster.nodes.map(wiredOf)
-  for (const { sickness } of nodes) sickness.shortages = ['memory']
+  for (const { degradation } of nodes) degradation.shortages = ['memory']
   await cluster.scheduler.run(600)
   for (const node of nodes)
     assert.deepEqual([...node.cluster.gossip.heard('sick').values()], Array(4).fill('memory'))
