@@ -15,7 +15,7 @@ import { textPattern } from './text-pattern.ts'
 import type { GroupDetails, GroupReport, GroupsReport, TopicLag } from './topic-data.ts'
 
 /** One page of the names that contain `filter`. */
-export interface ListQuestion {
+export interface ListRequest {
   readonly filter: string
   readonly skip: number
   readonly limit: number
@@ -40,7 +40,7 @@ interface Described {
 
 export function pageOf<Item extends { readonly name: string }>(
   items: readonly Item[],
-  { filter, skip, limit }: ListQuestion,
+  { filter, skip, limit }: ListRequest,
 ): { readonly page: readonly Item[]; readonly total: number } {
   const pattern = textPattern(filter)
   const matching = items.filter(({ name }) => pattern.test(name))
@@ -48,8 +48,8 @@ export function pageOf<Item extends { readonly name: string }>(
 }
 
 /** Errors: `no-leader` and `timeout` while a coordinator is missing, because the list would lack its groups. */
-export async function readGroups(client: KafkaClient, question: ListQuestion): Promise<GroupsReport> {
-  const { page, total } = pageOf(await groupNames(client), question)
+export async function readGroups(client: KafkaClient, request: ListRequest): Promise<GroupsReport> {
+  const { page, total } = pageOf(await groupNames(client), request)
   const described = await Promise.all(page.map(({ name }) => attempt(client, describe(client, name))))
   const known = described.filter(
     (each): each is Described => each !== undefined && !(each instanceof QuorateError),

@@ -19,8 +19,8 @@
  *
  * Files in reading order: page-server (routes), page-rules, page-files; page-data (what the browser gets); own-calls (the
  * gRPC services); key-level, level-reader (the tree), key-search; lock-finder; topic-data, kafka-routes, partial-reads,
- * topic-reader, group-reader, group-changes; record-scan, record-lane, record-match; schema-data, schema-reader; history-data;
- * query-values; queue-data, queue-routes, queue-reader, queue-changes;
+ * topic-reader, group-reader, group-changes; record-scan, partition-cursor, record-match; schema-data, schema-reader;
+ * history-data; query-values; queue-data, queue-routes, queue-reader, queue-changes;
  * redis-data, redis-routes, redis-reader, redis-names, redis-visitor. In the browser: page/main, which draws with Preact, and
  * page/screens. The page at /patterns is built from testing/playground/page.
  */

@@ -10,9 +10,9 @@ import {
 import { type RegistryCall, RegistryRequests } from '../../schemas/client/index.ts'
 import { moveGroup } from './group-changes.ts'
 import { groupNames, pageOf, readGroup, readGroups } from './group-reader.ts'
-import { listQuestion, namesMax, numberOf, searchedText } from './query-values.ts'
+import { listRequest, namesMax, numberOf, searchedText } from './query-values.ts'
 import { searchedParts } from './record-match.ts'
-import { parsePlaces, type ScanQuestion, scanRecords } from './record-scan.ts'
+import { parsePlaces, type ScanRequest, scanRecords } from './record-scan.ts'
 import { RecordSchemas } from './record-schemas.ts'
 import { readSubject } from './schema-reader.ts'
 import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
@@ -55,19 +55,19 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
     '/page/topics',
     (client, query) =>
       readTopics(client, {
-        ...listQuestion(query, Number.POSITIVE_INFINITY),
+        ...listRequest(query, Number.POSITIVE_INFINITY),
         selected: query.get('selected') ?? undefined,
       }),
   ],
   ['/page/topics/names', async (client, query) => namesOf(await userTopics(client), query)],
-  ['/page/groups', (client, query) => readGroups(client, listQuestion(query, namesMax))],
+  ['/page/groups', (client, query) => readGroups(client, listRequest(query, namesMax))],
   ['/page/groups/names', async (client, query) => namesOf(await groupNames(client), query)],
   ['/page/group', (client, query) => readGroup(client, query.get('group') ?? '')],
   [
     '/page/scan',
     (client, query, source, registry) => {
       const schemas = query.has('schemas') ? new RecordSchemas(registry, client.time) : undefined
-      return scan(client, { ...scanQuestion(query), schemas }, source)
+      return scan(client, { ...scanRequest(query), schemas }, source)
     },
   ],
   ['/page/records', readPartition],
@@ -134,14 +134,14 @@ function registryRoute(
 
 async function scan(
   client: KafkaClient,
-  question: ScanQuestion,
+  request: ScanRequest,
   source: TopicSource,
 ): ReturnType<typeof scanRecords> {
   const count = (change: number): void => void scanCounts.set(source, (scanCounts.get(source) ?? 0) + change)
   if (scanCounts.get(source) === scansMax)
     throw new QuorateError('overloaded', `This node runs ${scansMax} searches already. Try again.`)
   count(1)
-  return await scanRecords(client, question, source.decompress).finally(() => count(-1))
+  return await scanRecords(client, request, source.decompress).finally(() => count(-1))
 }
 
 /** Records of one partition in their order: from the offset `from` on, or the newest ones. */
@@ -155,7 +155,7 @@ async function readPartition(
   const limit = Math.min(lenient('limit') || recordsDefault, recordsMax)
   const [start = 0] = await findOffsets(client, [place], offsetAt.start)
   const [end = 0] = await findOffsets(client, [place], offsetAt.end)
-  const question = {
+  const request = {
     topic: place.topic,
     first: place.partition,
     count: 1,
@@ -166,7 +166,7 @@ async function readPartition(
     start: { offset: query.has('from') ? lenient('from') : end - limit },
     part: 'all' as const,
   }
-  const { records, skipped } = await scan(client, question, source)
+  const { records, skipped } = await scan(client, request, source)
   if (skipped[0] !== undefined) throw new QuorateError('no-leader', skipped[0].reason)
   return { start, end, records }
 }
@@ -176,11 +176,11 @@ function named(names: readonly string[]): { readonly name: string }[] {
 }
 
 function namesOf(items: readonly { readonly name: string }[], query: URLSearchParams): NamesReport {
-  const { page, total } = pageOf(items, listQuestion(query, namesMax))
+  const { page, total } = pageOf(items, listRequest(query, namesMax))
   return { names: page.map(({ name }) => name), total }
 }
 
-function scanQuestion(query: URLSearchParams): ScanQuestion {
+function scanRequest(query: URLSearchParams): ScanRequest {
   const [offset, timeMs] = [numberOf(query, 'offset'), numberOf(query, 'time')]
   const part = searchedParts.find((each) => each === (query.get('in') ?? 'all'))
   const places = parsePlaces(query.get('next') ?? '')

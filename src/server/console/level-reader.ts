@@ -1,9 +1,9 @@
 import type { RangeResponse } from '../../etcd/codec/index.ts'
 import { folderOf, hasPrefix, keyAfter, prefixEnd } from './key-level.ts'
-import { localRange, type RangeQuestion, type VisitorCalls } from './own-calls.ts'
+import { localRange, type RangeRequest, type VisitorCalls } from './own-calls.ts'
 import type { Level, LevelEntry } from './page-data.ts'
 
-export interface LevelQuestion {
+export interface LevelRequest {
   readonly prefix: Uint8Array
   /** The first key of the page. Empty: the first key of the level. */
   readonly from: Uint8Array
@@ -17,7 +17,7 @@ const keysPerCall = 32
 /** Folders with nothing but one folder inside are shown as one, down to this depth. */
 const joinedFoldersMax = 16
 
-type ReadRange = (key: Uint8Array, end: Uint8Array, changes: Partial<RangeQuestion>) => Promise<RangeResponse>
+type ReadRange = (key: Uint8Array, end: Uint8Array, changes: Partial<RangeRequest>) => Promise<RangeResponse>
 
 /**
  * Reads a level of the key tree. etcd's API has no such call, and reading all keys below a prefix takes seconds for a million of
@@ -25,7 +25,7 @@ type ReadRange = (key: Uint8Array, end: Uint8Array, changes: Partial<RangeQuesti
  */
 export async function readLevel(
   calls: Pick<VisitorCalls, 'range'>,
-  { prefix, from, limit, separators }: LevelQuestion,
+  { prefix, from, limit, separators }: LevelRequest,
 ): Promise<Level> {
   const range: ReadRange = (key, end, changes) => calls.range(localRange(key, end, changes))
   const end = prefixEnd(prefix)

@@ -65,14 +65,14 @@ export interface KeyRange {
   readonly end: Uint8Array | undefined
 }
 
-export type RangeQuestion = Parameters<typeof encodeRangeRequest>[0]
+export type RangeRequest = Parameters<typeof encodeRangeRequest>[0]
 
 /** Returns a serializable, keys-only request for the range. So the console also works without a leader. */
 export function localRange(
   key: Uint8Array,
   rangeEnd: Uint8Array,
-  changes: Partial<RangeQuestion>,
-): RangeQuestion {
+  changes: Partial<RangeRequest>,
+): RangeRequest {
   return {
     limit: 0,
     revision: 0,
@@ -108,8 +108,8 @@ export class VisitorCalls {
   }
 
   /** Errors: those of `Range`, as a GrpcError. */
-  async range(question: RangeQuestion): Promise<RangeResponse> {
-    return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(question)))
+  async range(request: RangeRequest): Promise<RangeResponse> {
+    return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(request)))
   }
 
   /** Errors: those of the guard, and those of quorate.Jobs as a GrpcError. */

@@ -180,13 +180,13 @@ async function serve(
   } else if (gateway === undefined) {
     sendJson(response, 404, { code: grpcStatus.notFound, message: noKeysText })
   } else if (pathname === '/page/keys') {
-    const question = {
+    const levelRequest = {
       prefix: bytesOf(searchParams, 'prefix'),
       from: bytesOf(searchParams, 'from'),
       limit: Math.min(Math.max(Math.floor(Number(searchParams.get('limit'))) || 100, 1), limitMax),
       separators: Buffer.from(searchParams.get('separators') ?? '/').subarray(0, separatorsMax),
     }
-    sendJson(response, 200, await readLevel(new VisitorCalls(calls, request.socket, token), question))
+    sendJson(response, 200, await readLevel(new VisitorCalls(calls, request.socket, token), levelRequest))
   } else if (pathname === '/page/keys/search') {
     const text = searchedText(searchParams, 'text')
     const search = { text, from: bytesOf(searchParams, 'from'), user: searchParams.get('user') ?? undefined }

@@ -1,6 +1,6 @@
 // The values in the address of a request. Each function throws `invalid-argument` for one that is not valid.
 import { QuorateError } from '../../base/util/index.ts'
-import type { ListQuestion } from './group-reader.ts'
+import type { ListRequest } from './group-reader.ts'
 import { searchedLengthMax } from './text-pattern.ts'
 
 /** The most names on one page of a list. */
@@ -12,7 +12,7 @@ export function searchedText(query: URLSearchParams, name: string): string {
   throw new QuorateError('invalid-argument', `A search has at most ${searchedLengthMax} characters.`)
 }
 
-export function listQuestion(query: URLSearchParams, limitMax: number): ListQuestion {
+export function listRequest(query: URLSearchParams, limitMax: number): ListRequest {
   const limit = Math.min(numberOf(query, 'limit') ?? limitMax, limitMax)
   return { filter: searchedText(query, 'filter'), skip: numberOf(query, 'skip') ?? 0, limit }
 }

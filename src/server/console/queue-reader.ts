@@ -14,7 +14,7 @@ import {
   scheduleReportsOf,
   summaryOf,
 } from '../job-reports/index.ts'
-import { type ListQuestion, pageOf } from './group-reader.ts'
+import { type ListRequest, pageOf } from './group-reader.ts'
 import type { VisitorCalls } from './own-calls.ts'
 import type {
   JobDetails,
@@ -55,7 +55,7 @@ export interface JobQuestion {
   readonly firstChild: number
 }
 
-export async function readQueues(visit: QueueVisit, question: ListQuestion): Promise<QueuesReport> {
+export async function readQueues(visit: QueueVisit, question: ListRequest): Promise<QueuesReport> {
   const { queues, ...quota } = await visit.calls.jobs('Describe', countsOf(''))
   const { page, total } = pageOf(queues, question)
   return { queues: page.map((queue) => reportedOf(queue, visit.wallMs())), total, ...quota }

@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { stateNames } from '../job-reports/index.ts'
-import { listQuestion, namesMax, numberOf } from './query-values.ts'
+import { listRequest, namesMax, numberOf } from './query-values.ts'
 import { removeLetter, removeLetters, setPaused } from './queue-changes.ts'
 import type { QueueRights, Removal } from './queue-data.ts'
 import { type QueueVisit, readJob, readQueue, readQueues } from './queue-reader.ts'
@@ -22,11 +22,11 @@ const runningCountMax = 16
 const queueOf = (query: URLSearchParams): string => query.get('queue') ?? ''
 
 const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
-  ['/page/queues', (visit, query) => readQueues(visit, listQuestion(query, namesMax))],
+  ['/page/queues', (visit, query) => readQueues(visit, listRequest(query, namesMax))],
   [
     '/page/queues/names',
     async (visit, query): Promise<NamesReport> => {
-      const { queues, total } = await readQueues(visit, listQuestion(query, namesMax))
+      const { queues, total } = await readQueues(visit, listRequest(query, namesMax))
       return { names: queues.map(({ name }) => name), total }
     },
   ],

@@ -5,12 +5,12 @@
 import { present, QuorateError } from '../../base/util/index.ts'
 import { findOffsets, type KafkaClient, type ReadOptions, RecordReader } from '../../kafka/client/index.ts'
 import { atEachLeader, attempt, type LedPartition, partitionsOf, readOffsets } from './partial-reads.ts'
-import { Lane, type ReadBatches, type Seen } from './record-lane.ts'
+import { PartitionCursor, type ReadBatches, type Seen } from './partition-cursor.ts'
 import { recordMatcher, type SearchedPart } from './record-match.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 import { mergedPartitionsMax, type ReportedRecord, type ScanReport } from './topic-data.ts'
 
-export interface ScanQuestion {
+export interface ScanRequest {
   readonly topic: string
   /** The scan covers `count` partitions from `first` on, as far as the topic has them. */
   readonly first: number
@@ -38,9 +38,9 @@ const fetchBytesMax = 256 * 1024
 const searchSpan = 256
 const recordsPerTurn = 1_024
 
-interface Way extends LedPartition {
+interface PartitionScan extends LedPartition {
   /** The cursor in the partition. Undefined: the partition is skipped, for `reason`. */
-  lane: Lane | undefined
+  cursor: PartitionCursor | undefined
   /** The place at which the partition begins or was skipped, if that is known. */
   place: number | undefined
   reason: string
@@ -49,17 +49,17 @@ interface Way extends LedPartition {
 /** Errors: `topic-not-found`, `permission-denied`. */
 export async function scanRecords(
   client: KafkaClient,
-  question: ScanQuestion,
+  request: ScanRequest,
   decompress: ReadOptions['decompress'],
 ): Promise<ScanReport> {
   const { time } = client
   const lastMs = time.monotonicMs() + stepMsMax
-  const ways = await openWays(client, question, decompress)
+  const scans = await openScans(client, request, decompress)
   const records: ReportedRecord[] = []
   const scanned = { records: 0, bytes: 0 }
   let endMs = Number.POSITIVE_INFINITY
-  let empty = ways.filter(needsWindow)
-  while (records.length < question.limit && scanned.bytes < stepBytesMax) {
+  let empty = scans.filter(needsWindow)
+  while (records.length < request.limit && scanned.bytes < stepBytesMax) {
     if (empty.length > 0) {
       if (time.monotonicMs() > (scanned.records === 0 ? lastMs : Math.min(endMs, lastMs))) break
       await fill(client, empty)
@@ -67,50 +67,50 @@ export async function scanRecords(
       continue
     }
     if (scanned.records === 0) endMs = time.monotonicMs() + stepMs
-    const way = firstOf(ways, question.isBackward)
-    if (way?.lane?.head === undefined) break
-    const { bytes, match } = way.lane.head
-    way.lane.take()
+    const scan = firstOf(scans, request.isBackward)
+    if (scan?.cursor?.head === undefined) break
+    const { bytes, match } = scan.cursor.head
+    scan.cursor.take()
     if (match !== undefined) records.push(match)
     scanned.bytes += bytes
     if (++scanned.records % recordsPerTurn === 0) await time.yieldTurn()
-    if (needsWindow(way)) empty = [way]
+    if (needsWindow(scan)) empty = [scan]
   }
   return {
     records,
     scanned,
-    ...(question.schemas?.problem !== undefined && { undecoded: question.schemas.problem }),
-    left: ways.reduce((sum, { lane }) => sum + (lane?.left ?? 0), 0),
-    next: ways.map(({ lane, place }) => lane?.place ?? place ?? '').join('_'),
-    skipped: ways.flatMap(({ lane, partition, reason }) =>
-      lane === undefined ? [{ partition, reason }] : [],
+    ...(request.schemas?.problem !== undefined && { undecoded: request.schemas.problem }),
+    left: scans.reduce((sum, { cursor }) => sum + (cursor?.left ?? 0), 0),
+    next: scans.map(({ cursor, place }) => cursor?.place ?? place ?? '').join('_'),
+    skipped: scans.flatMap(({ cursor, partition, reason }) =>
+      cursor === undefined ? [{ partition, reason }] : [],
     ),
   }
 }
 
-/** Parses the `next` of a response into the `places` of a query. Undefined if the text is malformed. */
-export function parsePlaces(next: string): ScanQuestion['places'] | undefined {
+/** Parses the `next` of a response into the `places` of a request. Undefined if the text is malformed. */
+export function parsePlaces(next: string): ScanRequest['places'] | undefined {
   const places = next.split('_')
   if (!places.every((place) => /^\d{0,15}$/.test(place))) return undefined
   return places.map((place) => (place === '' ? undefined : Number(place)))
 }
 
-async function openWays(
+async function openScans(
   client: KafkaClient,
-  { topic, first, count, isBackward, start, places, text, part, limit, schemas }: ScanQuestion,
+  { topic, first, count, isBackward, start, places, text, part, limit, schemas }: ScanRequest,
   decompress: ReadOptions['decompress'],
-): Promise<readonly Way[]> {
+): Promise<readonly PartitionScan[]> {
   const [found] = await client.topics([topic])
-  const ways = partitionsOf(present(found, 'a missing topic is an error'))
+  const scans = partitionsOf(present(found, 'a missing topic is an error'))
     .slice(first, first + Math.min(count, mergedPartitionsMax))
-    .map((each, i): Way => {
+    .map((each, i): PartitionScan => {
       const reason = each.leader === undefined ? 'no leader' : 'its leader does not respond'
-      return { ...each, lane: undefined, place: places[i], reason }
+      return { ...each, cursor: undefined, place: places[i], reason }
     })
-  if (ways.length === 0) throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${first}`)
-  const fresh = ways.filter(({ place, leader }) => place === undefined && leader !== undefined)
+  if (scans.length === 0) throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${first}`)
+  const fresh = scans.filter(({ place, leader }) => place === undefined && leader !== undefined)
   const [offsetsOf] = await Promise.all([
-    readOffsets(client, ways, { isCommittedOnly: true }),
+    readOffsets(client, scans, { isCommittedOnly: true }),
     start !== undefined && findPlaces(client, fresh, start, isBackward),
   ])
   const options = {
@@ -118,31 +118,31 @@ async function openWays(
     schemas,
     matches: recordMatcher(text, part),
     // One more, for the marker at the end of a transaction.
-    span: text === '' ? Math.min(Math.ceil((2 * limit) / ways.length), limit) + 1 : searchSpan,
-    keptBytesMax: keptBytesMax / ways.length,
+    span: text === '' ? Math.min(Math.ceil((2 * limit) / scans.length), limit) + 1 : searchSpan,
+    keptBytesMax: keptBytesMax / scans.length,
   }
-  for (const way of ways) {
-    const offsets = offsetsOf(way)
-    const place = way.place ?? (start !== undefined ? undefined : isBackward ? offsets?.end : offsets?.start)
+  for (const scan of scans) {
+    const offsets = offsetsOf(scan)
+    const place = scan.place ?? (start !== undefined ? undefined : isBackward ? offsets?.end : offsets?.start)
     if (offsets !== undefined && place !== undefined)
-      way.lane = new Lane(batchesOf(client, way, decompress), offsets, place, options)
+      scan.cursor = new PartitionCursor(batchesOf(client, scan, decompress), offsets, place, options)
   }
-  return ways
+  return scans
 }
 
 /** Sets the place of each partition from `start`. When going backward, a place is one past the first record. */
 async function findPlaces(
   client: KafkaClient,
-  ways: readonly Way[],
-  start: NonNullable<ScanQuestion['start']>,
+  scans: readonly PartitionScan[],
+  start: NonNullable<ScanRequest['start']>,
   isBackward: boolean,
 ): Promise<void> {
-  await atEachLeader(ways, async (theirs) => {
+  await atEachLeader(scans, async (theirs) => {
     const found =
       'offset' in start
         ? theirs.map(() => start.offset + Number(isBackward))
         : await attempt(client, findOffsets(client, theirs, start.timeMs + Number(isBackward), true))
-    if (!(found instanceof QuorateError)) for (const [i, way] of theirs.entries()) way.place = found[i]
+    if (!(found instanceof QuorateError)) for (const [i, scan] of theirs.entries()) scan.place = found[i]
   })
 }
 
@@ -158,35 +158,35 @@ function batchesOf(
   }
 }
 
-function needsWindow({ lane }: Way): boolean {
-  return lane !== undefined && lane.head === undefined && lane.left > 0
+function needsWindow({ cursor }: PartitionScan): boolean {
+  return cursor !== undefined && cursor.head === undefined && cursor.left > 0
 }
 
 /** Reads a window of each partition, one at a time for each leader. After a timeout, the leader's others are skipped too. */
-async function fill(client: KafkaClient, ways: readonly Way[]): Promise<void> {
-  await atEachLeader(ways, async (theirs) => {
+async function fill(client: KafkaClient, scans: readonly PartitionScan[]): Promise<void> {
+  await atEachLeader(scans, async (theirs) => {
     let silence: QuorateError | undefined
-    for (const way of theirs) {
-      if (way.lane === undefined) continue
-      const { place } = way.lane
-      const failure = silence ?? (await attempt(client, way.lane.fill()))
+    for (const scan of theirs) {
+      if (scan.cursor === undefined) continue
+      const { place } = scan.cursor
+      const failure = silence ?? (await attempt(client, scan.cursor.fill()))
       if (failure === undefined) continue
       if (['permission-denied', 'topic-not-found', 'stopped'].includes(failure.code)) throw failure
-      Object.assign(way, { lane: undefined, place, reason: failure.message })
+      Object.assign(scan, { cursor: undefined, place, reason: failure.message })
       if (failure.code === 'timeout') silence = failure
     }
   })
 }
 
 /** Returns the partition with the next record. Backward is exactly the reverse order, also within one millisecond. */
-function firstOf(ways: readonly Way[], isBackward: boolean): Way | undefined {
-  let first: Way | undefined
+function firstOf(scans: readonly PartitionScan[], isBackward: boolean): PartitionScan | undefined {
+  let first: PartitionScan | undefined
   let best: Seen | undefined
-  for (const way of ways) {
-    const head = way.lane?.head
+  for (const scan of scans) {
+    const head = scan.cursor?.head
     if (head === undefined) continue
     if (best !== undefined && head.timestamp < best.timestamp === isBackward) continue
-    first = way
+    first = scan
     best = head
   }
   return first

@@ -15,7 +15,7 @@ import { anyCasePattern, Folding, literalPattern, nameBytesMax } from './redis-n
 import type { KnownDatabase, RedisVisitor } from './redis-visitor.ts'
 import { searchedLengthMax, textPattern } from './text-pattern.ts'
 
-export interface LevelQuestion {
+export interface LevelRequest {
   readonly database: string
   /** The folder. */
   readonly prefix: string
@@ -60,12 +60,12 @@ export async function readDatabases(visitor: RedisVisitor): Promise<RedisDatabas
   return { databases, memoryBytesMax: Number(field('maxmemory')), policy: field('maxmemory_policy') }
 }
 
-export async function readRedisLevel(visitor: RedisVisitor, question: LevelQuestion): Promise<RedisLevel> {
-  const { database, prefix, isFolded } = question
+export async function readRedisLevel(visitor: RedisVisitor, request: LevelRequest): Promise<RedisLevel> {
+  const { database, prefix, isFolded } = request
   if (!find(visitor, database).isUsed) return { folders: [], keys: [], omittedCount: 0, progress: 1 }
   const found = new Folding(prefix, isFolded, lineCountMax)
-  const pattern = question.pattern || `${literalPattern(prefix)}*`
-  const next = await scan(visitor, { ...question, pattern }, found, wantedLineCount)
+  const pattern = request.pattern || `${literalPattern(prefix)}*`
+  const next = await scan(visitor, { ...request, pattern }, found, wantedLineCount)
   return {
     folders: [...found.folders].map(([name, count]) => ({ name: base64(name), count })),
     keys: await describe(visitor, database, found.keys),
@@ -160,7 +160,7 @@ export async function readSlowLog(visitor: RedisVisitor): Promise<RedisSlowLog> 
 /** Does one step of a scan into `found`, and returns the cursor for the next. */
 async function scan(
   visitor: RedisVisitor,
-  { database, pattern, type, cursor }: Omit<LevelQuestion, 'prefix' | 'isFolded'>,
+  { database, pattern, type, cursor }: Omit<LevelRequest, 'prefix' | 'isFolded'>,
   found: Folding,
   lineCount: number,
 ): Promise<string> {

@@ -5,10 +5,10 @@ import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import { folderOf } from './key-level.ts'
 import { searchKeys } from './key-search.ts'
-import type { KeyRange, RangeQuestion } from './own-calls.ts'
+import type { KeyRange, RangeRequest } from './own-calls.ts'
 import { addressText, parseAddress } from './page/address.ts'
 import { partitionChoices, recordChoiceOf, scanQuery } from './page/record-choice.ts'
-import { Lane, type ReadBatches } from './record-lane.ts'
+import { PartitionCursor, type ReadBatches } from './partition-cursor.ts'
 import { recordMatcher, reported } from './record-match.ts'
 
 const record = (offset: number, fields: Partial<ReceivedRecord> = {}): ReceivedRecord => ({
@@ -44,7 +44,7 @@ test('a record with very many headers is cut, and says so', () => {
   assert.deepEqual([isCut, shown.length, reported(record(0)).isCut], [true, 1_024, undefined])
 })
 
-test('a lane takes each record once in both directions, over gaps and large records, also if it is made again', async () => {
+test('a cursor takes each record once in both directions, over gaps and large records, also if it is made again', async () => {
   const large = new Uint8Array(900_000)
   const offsets = [...Array(300).keys(), ...Array.from({ length: 300 }, (_, i) => 1e9 + 3 * i)]
   const all = offsets.map((offset, i) => record(offset, i > 280 && i < 320 ? { value: large } : {}))
@@ -59,14 +59,14 @@ test('a lane takes each record once in both directions, over gaps and large reco
   }
   for (const isBackward of [false, true]) {
     const options = { isBackward, matches: () => false, span: 8, keptBytesMax: 4_000 }
-    let lane = new Lane(read, range, isBackward ? Number.MAX_SAFE_INTEGER : -1, options)
+    let cursor = new PartitionCursor(read, range, isBackward ? Number.MAX_SAFE_INTEGER : -1, options)
     const taken: number[] = []
-    while (lane.left > 0) {
-      if (lane.head === undefined) await lane.fill()
+    while (cursor.left > 0) {
+      if (cursor.head === undefined) await cursor.fill()
       else {
-        taken.push(lane.head.offset)
-        lane.take()
-        if (taken.length % 97 === 0) lane = new Lane(read, range, lane.place, options)
+        taken.push(cursor.head.offset)
+        cursor.take()
+        if (taken.length % 97 === 0) cursor = new PartitionCursor(read, range, cursor.place, options)
       }
     }
     assert.deepEqual(taken, isBackward ? offsets.toReversed() : offsets)
@@ -98,7 +98,7 @@ async function searchAll(keys: readonly string[], text: string, ranges?: readonl
   }))
   const calls = {
     readableRanges: async () => ranges ?? [],
-    range: async ({ key, rangeEnd, limit }: RangeQuestion) => {
+    range: async ({ key, rangeEnd, limit }: RangeRequest) => {
       const isEndless = rangeEnd.length === 1 && rangeEnd[0] === 0
       if (ranges !== undefined && isEndless)
         throw new GrpcError(grpcStatus.permissionDenied, 'permission denied')

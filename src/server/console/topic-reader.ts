@@ -5,14 +5,14 @@ import {
   listGroups,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
-import { type ListQuestion, lagsOf, type Progress, pageOf, readProgress } from './group-reader.ts'
+import { type ListRequest, lagsOf, type Progress, pageOf, readProgress } from './group-reader.ts'
 import { attempt, partitionsOf, readOffsets } from './partial-reads.ts'
 import type { TopicDetails, TopicsReport } from './topic-data.ts'
 
 /** The lag is read for only this many groups, so that no page keeps the server busy. */
 const groupsMax = 200
 
-export interface TopicsQuestion extends ListQuestion {
+export interface TopicsRequest extends ListRequest {
   readonly selected: string | undefined
 }
 
@@ -31,10 +31,10 @@ export async function userTopics(client: KafkaClient): Promise<readonly ClusterT
 }
 
 /** Reads as a Kafka client of this server. So the access rules for topics apply, and offsets come from the leaders. */
-export async function readTopics(client: KafkaClient, question: TopicsQuestion): Promise<TopicsReport> {
+export async function readTopics(client: KafkaClient, request: TopicsRequest): Promise<TopicsReport> {
   const all = await userTopics(client)
-  const { page, total } = pageOf(all, question)
-  const selected = all.find(({ name }) => name === question.selected)
+  const { page, total } = pageOf(all, request)
+  const selected = all.find(({ name }) => name === request.selected)
   const shown = [...new Set([...(selected === undefined ? [] : [selected]), ...page])]
   const [offsetsOf, { groups, ...gaps }, settings] = await Promise.all([
     readOffsets(client, shown.flatMap(partitionsOf)),

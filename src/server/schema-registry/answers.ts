@@ -5,16 +5,16 @@ import type { SchemaSource } from '../../schemas/values/index.ts'
 
 type Asked<Kind> = Extract<ParserRequest, { readonly kind: Kind }>
 
-export function answer(question: ParserRequest): ParserResponse {
-  switch (question.kind) {
+export function answer(request: ParserRequest): ParserResponse {
+  switch (request.kind) {
     case 'identify':
-      return identify(question)
+      return identify(request)
     case 'format':
-      return attempt(() => ({ text: parseSchema(question.source).formatted(question.format) }))
+      return attempt(() => ({ text: parseSchema(request.source).formatted(request.format) }))
     case 'find':
-      return find(question)
+      return find(request)
     case 'compare':
-      return compare(question)
+      return compare(request)
   }
 }
 

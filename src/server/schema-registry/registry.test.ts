@@ -20,7 +20,7 @@ function registryOf({ wired }: StoryNode): Registry {
     catalog,
     time: platform.time,
     accessVersion: () => access.control.version,
-    answer: async (question) => answer(question),
+    answer: async (request) => answer(request),
   })
 }
 

@@ -22,7 +22,7 @@ export interface RegistryOptions {
   /** The version of users and permissions. */
   accessVersion(): number
   /** Runs a request in the parser. It gets one request at a time. */
-  answer(question: ParserRequest): Promise<ParserResponse>
+  answer(request: ParserRequest): Promise<ParserResponse>
 }
 
 /** One request, through all runs of the rules. */
@@ -40,7 +40,7 @@ const requestMsMax = 30_000
 const waitingMax = 1_000
 
 /** Thrown to interrupt the synchronous rules when they need the parser. They run again with its responses. */
-class OpenQuestions extends Error {
+class ParserNeeded extends Error {
   readonly requests: readonly KeyedParserRequest[]
 
   constructor(requests: readonly KeyedParserRequest[]) {
@@ -52,7 +52,7 @@ class OpenQuestions extends Error {
 /** The registry on one node. Its methods throw what `refusalOf` explains. */
 export class Registry {
   readonly #options: RegistryOptions
-  readonly #questions = new WorkQueue(waitingMax, 'too many schemas are waiting to be checked')
+  readonly #parserQueue = new WorkQueue(waitingMax, 'too many schemas are waiting to be checked')
   /** All changes conflict with each other, so those of this node take turns. */
   readonly #changes = new WorkQueue(waitingMax, 'too many changes of the schema registry are waiting')
 
@@ -82,20 +82,20 @@ export class Registry {
     const { catalog, accessVersion, answer } = this.#options
     const askAll = (requests: readonly KeyedParserRequest[]): ParserResponse[] => {
       const open = requests.filter(({ key }) => !answers.has(key))
-      if (open.length > 0) throw new OpenQuestions(open)
+      if (open.length > 0) throw new ParserNeeded(open)
       return requests.flatMap(({ key }) => answers.get(key) ?? [])
     }
     for (;;) {
       try {
         return { ...respond(request, { catalog, caller, askAll }), accessVersion: accessVersion() }
       } catch (error) {
-        if (!(error instanceof OpenQuestions)) throw error
+        if (!(error instanceof ParserNeeded)) throw error
         for (const { key, build } of error.requests) {
           const inTurn = (): Promise<ParserResponse> => {
             leftMs()
             return answer(build())
           }
-          answers.set(key, await this.#questions.run(inTurn))
+          answers.set(key, await this.#parserQueue.run(inTurn))
         }
       }
     }

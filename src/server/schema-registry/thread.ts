@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads'
 import { QuorateError, systemCodeOf } from '../../base/util/index.ts'
 import { errorCodes, type ParserRequest, type ParserResponse, Refusal } from '../../schemas/registry/index.ts'
 
-const questionMsMax = 10_000
+const requestMsMax = 10_000
 const heapMegabytesMax = 256
 /** An idle thread ends after this time, to give its memory back. */
 const idleMs = 60_000
@@ -16,19 +16,19 @@ export class SchemaThread {
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
 
-  constructor(program: string = ownProgram(), limitMs: number = questionMsMax) {
+  constructor(program: string = ownProgram(), limitMs: number = requestMsMax) {
     this.#limitMs = limitMs
     this.#program = program
   }
 
   /** Throws a `Refusal` for a request that exceeds the limits of time or memory. Error `stopped`. */
-  async answer(question: ParserRequest): Promise<ParserResponse> {
+  async answer(request: ParserRequest): Promise<ParserResponse> {
     if (this.#isStopped) throw new QuorateError('stopped', 'this node has stopped')
     clearTimeout(this.#timer)
     try {
       const worker = this.#worker ?? (await this.#start())
       worker.ref()
-      worker.postMessage(question)
+      worker.postMessage(request)
       const answer = await this.#nextMessage(worker, this.#limitMs)
       worker.unref()
       this.#timer = setTimeout(() => this.#end(), idleMs).unref()

@@ -3,5 +3,5 @@ import { parentPort } from 'node:worker_threads'
 import type { ParserRequest } from '../../schemas/registry/index.ts'
 import { answer } from './answers.ts'
 
-parentPort?.on('message', (question: ParserRequest) => parentPort?.postMessage(answer(question)))
+parentPort?.on('message', (request: ParserRequest) => parentPort?.postMessage(answer(request)))
 parentPort?.postMessage({})

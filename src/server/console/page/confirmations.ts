@@ -18,7 +18,7 @@ export interface Action {
 }
 
 /** An open confirmation prompt. It keeps its action, because the page behind it goes on changing. */
-interface Question {
+interface Prompt {
   readonly action: Action
   /** The text of the effect. Undefined while the server is asked for it. */
   readonly effect: string | undefined
@@ -29,7 +29,7 @@ interface Question {
 /** Confirmations appear in place of the button that began them, and so do errors. One is open at a time. */
 export class Confirmations {
   readonly #changed: () => void
-  #open: Question | undefined
+  #open: Prompt | undefined
 
   constructor(changed: () => void) {
     this.#changed = changed
@@ -37,7 +37,7 @@ export class Confirmations {
 
   view(action: Action): ComponentChild {
     const { id, label } = action
-    if (this.#open?.action.id === id) return this.#questionView(this.#open)
+    if (this.#open?.action.id === id) return this.#promptView(this.#open)
     const onClick = (): void => void this.#ask(action)
     return h('button', { key: id, type: 'button', class: 'quiet danger', 'data-action': id, onClick }, label)
   }
@@ -51,8 +51,8 @@ export class Confirmations {
     this.#set(undefined)
   }
 
-  #questionView(question: Question): ComponentChild {
-    const { action, effect, isRunning, error } = question
+  #promptView(prompt: Prompt): ComponentChild {
+    const { action, effect, isRunning, error } = prompt
     const isOutdated = error?.kind === 'outdated'
     const isReady = effect !== undefined && !isRunning
     const close = (): void => {
@@ -76,7 +76,7 @@ export class Confirmations {
         !isOutdated &&
           h(
             'button',
-            { type: 'button', class: 'danger', disabled: !isReady, onClick: () => void this.#run(question) },
+            { type: 'button', class: 'danger', disabled: !isReady, onClick: () => void this.#run(prompt) },
             isRunning ? 'Working …' : action.confirm,
           ),
         h('button', { type: 'button', class: 'quiet', onClick: close }, isOutdated ? 'Close' : 'Cancel'),
@@ -95,19 +95,19 @@ export class Confirmations {
     this.#set(typeof outcome === 'string' ? { ...asked, effect: outcome } : { ...asked, error: outcome })
   }
 
-  async #run(question: Question): Promise<void> {
-    const running = { ...question, isRunning: true, error: undefined }
+  async #run(prompt: Prompt): Promise<void> {
+    const running = { ...prompt, isRunning: true, error: undefined }
     this.#set(running)
-    const error = await question.action
+    const error = await prompt.action
       .run(() => this.#open === running)
       .then(() => undefined, requestErrorOf)
     if (this.#open !== running) return
-    this.#set(error && { ...question, error })
+    this.#set(error && { ...prompt, error })
     focusSoon(error === undefined ? 'main' : '.question .quiet')
   }
 
-  #set(question: Question | undefined): void {
-    this.#open = question
+  #set(prompt: Prompt | undefined): void {
+    this.#open = prompt
     this.#changed()
   }
 }

@@ -150,12 +150,12 @@ interface LogResponse {
   readonly leader_name?: string
 }
 
-async function readLog(question: {
+async function readLog(request: {
   readonly first: number
   readonly limit: number
   readonly values?: boolean
 }): Promise<{ readonly entries: readonly LogEntry[]; readonly marks: LogMarks }> {
-  const response = (await post('/page/v3/quorate/log', question)) as LogResponse
+  const response = (await post('/page/v3/quorate/log', request)) as LogResponse
   return {
     entries: (response.entries ?? []).map((entry) => ({
       index: Number(entry.index),

@@ -13,7 +13,7 @@ export type Line = { readonly id: string; readonly name: Uint8Array; readonly la
 export type Order = 'name' | 'size' | 'ttl'
 
 /** A scan goes on by itself until it has found so many more lines, or has looked at about two million keys. */
-const [wantedLineCount, stretchCountMax] = [200, 20]
+const [wantedLineCount, stepCountMax] = [200, 20]
 export const lineCountMax = 5_000
 const byName = new Intl.Collator('en', { numeric: true })
 
@@ -58,7 +58,7 @@ export class RedisScan {
     const wanted = this.#lines.size + wantedLineCount
     this.isRunning = true
     this.error = undefined
-    for (let left = stretchCountMax; left > 0 && !this.isComplete && this.#lines.size < wanted; left--) {
+    for (let left = stepCountMax; left > 0 && !this.isComplete && this.#lines.size < wanted; left--) {
       this.#changed()
       const level = await orError(readRedisLevel(this.filter, this.#cursor, signal))
       if (signal.aborted) return

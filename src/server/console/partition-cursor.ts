@@ -17,14 +17,14 @@ export type ReadBatches = (
   offset: number,
 ) => AsyncIterable<{ readonly records: readonly ReceivedRecord[]; readonly next: number }>
 
-export interface LaneOptions {
+export interface CursorOptions {
   readonly isBackward: boolean
   readonly matches: (record: ReceivedRecord) => boolean
   /** Undefined: records stay as they are stored. */
   readonly schemas?: RecordSchemas | undefined
   /** How many offsets the first window covers. */
   readonly span: number
-  /** What a lane holds in memory, unless its only record is larger. */
+  /** What a cursor holds in memory, unless its only record is larger. */
   readonly keptBytesMax: number
 }
 
@@ -38,13 +38,13 @@ const seenBytes = 64
 const decodingMsMax = 500
 
 /**
- * A cursor through one partition, in either direction. Kafka reads only forward, so a lane reads *windows* of offsets. Record
+ * A cursor through one partition, in either direction. Kafka reads only forward, so it reads *windows* of offsets. Record
  * sizes and compaction gaps are not known in advance, so each window is sized by the one before.
  */
-export class Lane {
+export class PartitionCursor {
   readonly #read: ReadBatches
-  readonly #options: LaneOptions
-  /** The offset at which the lane ends: the partition's start if it goes backward, else its end. */
+  readonly #options: CursorOptions
+  /** The offset at which the cursor ends: the partition's start if it goes backward, else its end. */
   readonly #bound: number
   /** The far edge of the last window. */
   #edge: number
@@ -52,8 +52,8 @@ export class Lane {
   /** The records of the window in reverse order, so that `pop` takes the next one. */
   #queue: Seen[] = []
 
-  /** `place` is where the lane begins, in the sense of the getter. It may lie outside of the partition. */
-  constructor(read: ReadBatches, { start, end }: Offsets, place: number, options: LaneOptions) {
+  /** `place` is where the cursor begins, in the sense of the getter. It may lie outside of the partition. */
+  constructor(read: ReadBatches, { start, end }: Offsets, place: number, options: CursorOptions) {
     this.#read = read
     this.#options = options
     this.#bound = options.isBackward ? start : end
