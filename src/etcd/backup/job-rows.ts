@@ -27,7 +27,7 @@ const chunkBytes = 64 * 1024
 /** A restore advances the counter by this much, so that no lock that the old cluster gave out after the backup is used again. */
 const skippedNumbers = 2 ** 32
 /** TTL of a lease that replaces a worker's missing one. Workers of the SDK use the same. */
-const standInLeaseSeconds = 30
+const replacementLeaseSeconds = 30
 
 /** Joins rows to chunks, each of `(sized key | u8 hasValue | [sized value])*`. */
 export class JobChunkWriter {
@@ -101,7 +101,7 @@ export function* restoredJobItems(
       yield { kind: 'job', key: row.key, value }
       const id = BigInt.asUintN(64, worker.lease)
       if (!leases.has(id))
-        yield { kind: 'lease', lease: { id, ttlSeconds: standInLeaseSeconds, remainingSeconds: 0 } }
+        yield { kind: 'lease', lease: { id, ttlSeconds: replacementLeaseSeconds, remainingSeconds: 0 } }
       leases.add(id)
     }
   }

@@ -26,7 +26,7 @@ service grpc.health.v1.Health
 `
 
 /** Field numbers of ServerReflectionRequest and ServerReflectionResponse. Each message has one of its fields. */
-const questions = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
+const requestFields = { fileName: 3, symbol: 4, extension: 5, extensionsOf: 6, services: 7 } as const
 const responseFields = { files: 4, extensionsOf: 5, services: 6, error: 7 } as const
 
 /** The services that describe the etcd API and the health checks. */
@@ -70,21 +70,21 @@ class Catalog {
   }
 
   respond(request: Uint8Array): Uint8Array {
-    const { question, text } = readQuestion(request)
-    return encodeParts([[2, request], this.#responseTo(question, text)])
+    const { field, text } = readRequest(request)
+    return encodeParts([[2, request], this.#responseTo(field, text)])
   }
 
-  #responseTo(question: number, text: string): Part {
-    switch (question) {
-      case questions.services: {
+  #responseTo(field: number, text: string): Part {
+    switch (field) {
+      case requestFields.services: {
         const services = this.#services.map((name): Part => [1, encodeParts([[1, name]])])
         return [responseFields.services, encodeParts(services)]
       }
-      case questions.fileName:
+      case requestFields.fileName:
         return this.#fileWithImports(this.#files.get(text), text)
-      case questions.symbol:
+      case requestFields.symbol:
         return this.#fileWithImports(this.#filesBySymbol.get(text), text)
-      case questions.extensionsOf:
+      case requestFields.extensionsOf:
         if (!this.#filesBySymbol.has(text)) return notFound(text)
         return [responseFields.extensionsOf, encodeParts([[1, text]])]
       default:
@@ -115,18 +115,19 @@ function notFound(wanted: string): Part {
 }
 
 /** Returns the number of the field that a request has, and its text. The message in the field `extension` is ignored. */
-function readQuestion(request: Uint8Array): { question: number; text: string } {
-  let question = 0
+function readRequest(request: Uint8Array): { field: number; text: string } {
+  let field = 0
   let text = ''
   try {
     const reader = new MessageReader(request)
     while (reader.position < reader.end) {
       const tag = reader.tag()
       const number = tag >>> 3
-      if (number < questions.fileName || number > questions.services || (tag & 7) !== 2) reader.skip(tag, [])
+      if (number < requestFields.fileName || number > requestFields.services || (tag & 7) !== 2)
+        reader.skip(tag, [])
       else {
-        question = number
-        if (number === questions.extension) reader.byteString()
+        field = number
+        if (number === requestFields.extension) reader.byteString()
         else text = reader.text()
       }
     }
@@ -134,5 +135,5 @@ function readQuestion(request: Uint8Array): { question: number; text: string } {
     if (!isQuorateError(error, 'frame-malformed')) throw error
     throw new GrpcError(grpcStatus.internal, `grpc: error unmarshalling request: ${error.message}`)
   }
-  return { question, text }
+  return { field, text }
 }

@@ -95,7 +95,7 @@ interface CommandEntry {
 }
 
 /** The applied position and the digest, as readers see them. */
-interface Shown {
+interface VisiblePosition {
   readonly index: number
   readonly term: number
   readonly digest: number
@@ -193,7 +193,7 @@ class Core implements ConsistentCore {
   readonly #hub: WatchHub
   readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
   /** Defined while a command is paused between two steps: the position before it. Reads see the revision before it, too. */
-  #beforePaused: Shown | undefined
+  #beforePaused: VisiblePosition | undefined
   /** True after an exception has left a change half done. Nothing is read or stored until a snapshot replaces the state. */
   #isTorn = false
   /** True when the next batch has something to write, if only the applied index. */
@@ -305,7 +305,7 @@ class Core implements ConsistentCore {
     return this.#resume(work, revision)
   }
 
-  #pause(before: Shown): void {
+  #pause(before: VisiblePosition): void {
     this.#beforePaused = before
     this.#hub.isCommandPaused = true
   }

@@ -26,7 +26,7 @@ export type Visit = (
 ) => boolean
 
 /** Called for each key that did not exist at the revision, of which there can be very many. Returns false to stop. */
-export type Pass = (encodedKey: Uint8Array) => boolean
+export type VisitAbsent = (encodedKey: Uint8Array) => boolean
 
 /** Visits the newest version of each live key within `bounds`. Returns false when the visitor stopped. */
 export function scanNewest(index: KeyIndex, bounds: KeyBounds, visit: Visit): boolean {
@@ -39,7 +39,7 @@ export function scanAt(
   revision: number,
   bounds: KeyBounds,
   visit: Visit,
-  pass: Pass,
+  visitAbsent: VisitAbsent,
 ): boolean {
   const live = index.cursor(bounds)
   const historicKeys = keysInHistory(
@@ -56,7 +56,7 @@ export function scanAt(
     const version = isNewest ? newest : stepBackFrom(tables, later, revision)
     const encodedKey = (order <= 0 ? live.encodedKey : historic?.encodedKey) as Uint8Array
     if (version === undefined) {
-      if (!pass(encodedKey)) return false
+      if (!visitAbsent(encodedKey)) return false
     } else if (!visit(encodedKey, version.revision, version.sub, isNewest ? live.row : undefined))
       return false
     if (order <= 0) live.advance()

@@ -2,7 +2,7 @@ import { compareBytes } from '../../base/util/index.ts'
 import type { KeyInterval } from './contract.ts'
 import type { KeySpace } from './key-space.ts'
 import { boundAfter, encodeBounds, fetchWork, type KeyBounds, sliceWork } from './rows.ts'
-import { type Pass, scanAt, scanNewest, type Visit } from './scan.ts'
+import { scanAt, scanNewest, type Visit, type VisitAbsent } from './scan.ts'
 
 /** The keys as of one revision. A read through a view sees the same state even when it pauses. */
 export interface View {
@@ -54,9 +54,9 @@ export function* visitBounds(view: View, bounds: KeyBounds, visit: Visitor): Gen
 }
 
 /** Visits the keys within the bounds without a pause. */
-export function scan(view: View, bounds: KeyBounds, visit: Visit, pass: Pass): void {
+export function scan(view: View, bounds: KeyBounds, visit: Visit, visitAbsent: VisitAbsent): void {
   if (bounds.end !== undefined && compareBytes(bounds.first, bounds.end) >= 0) return
   const { keys, revision } = view
   if (revision >= keys.newest) scanNewest(keys.index, bounds, visit)
-  else scanAt(keys, revision, bounds, visit, pass)
+  else scanAt(keys, revision, bounds, visit, visitAbsent)
 }

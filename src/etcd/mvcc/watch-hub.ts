@@ -32,8 +32,8 @@ export const defaultWatchLimits: WatchLimits = {
 }
 
 /** How much of a change a group of watchers needs. Each level includes the ones before it. */
-const wishes = { nothing: 0, event: 1, previous: 2 } as const
-const askedGroupSizeMin = 8
+const needs = { nothing: 0, event: 1, previous: 2 } as const
+const cachedGroupSizeMin = 8
 
 interface OpenRevision {
   readonly events: WatchEvent[]
@@ -67,7 +67,7 @@ export class WatchHub {
   /** Changes of the current command that have watchers. */
   #open: OpenRevision | undefined
   /** Cache of what each large group of watchers needs of the puts and deletes of the current command. */
-  readonly #asked = {
+  readonly #groupNeeds = {
     put: new Map<ReadonlySet<Watcher>, number>(),
     delete: new Map<ReadonlySet<Watcher>, number>(),
   }
@@ -107,16 +107,16 @@ export class WatchHub {
   readonly #onChange = (change: Change): void => {
     const { isPut, pair, oldRow } = change
     const open = this.#open ?? { events: [], watchers: new Set(), bytes: 0 }
-    let wish: number = wishes.nothing
+    let need: number = needs.nothing
     this.#registry.visit(pair.key, (group) => {
-      wish = Math.max(wish, this.#wishOf(group, change, open))
+      need = Math.max(need, this.#needOf(group, change, open))
     })
-    if (wish === wishes.nothing) return
+    if (need === needs.nothing) return
     this.#open = open
     // This revision is too large for memory. Its watchers will read it from the store.
     if (open.bytes > this.limits.tailBytesMax) return
     const previous =
-      wish === wishes.previous && oldRow !== undefined ? this.#previous(pair, oldRow) : undefined
+      need === needs.previous && oldRow !== undefined ? this.#previous(pair, oldRow) : undefined
     const event: WatchEvent = { kind: isPut ? 'put' : 'delete', pair, previous }
     open.events.push(event)
     open.bytes += eventSize(event)
@@ -126,18 +126,18 @@ export class WatchHub {
    * Adds the group's watchers that get the change to `open`, and returns the most that one of them needs. The result for a large
    * group is cached, because a command can change many keys.
    */
-  #wishOf(group: ReadonlySet<Watcher>, { isPut, pair }: Change, open: OpenRevision): number {
-    const asked = group.size < askedGroupSizeMin ? undefined : this.#asked[isPut ? 'put' : 'delete']
-    let wish = asked?.get(group)
-    if (wish !== undefined) return wish
-    wish = wishes.nothing
+  #needOf(group: ReadonlySet<Watcher>, { isPut, pair }: Change, open: OpenRevision): number {
+    const cached = group.size < cachedGroupSizeMin ? undefined : this.#groupNeeds[isPut ? 'put' : 'delete']
+    let need = cached?.get(group)
+    if (need !== undefined) return need
+    need = needs.nothing
     for (const watcher of group) {
       if (watcher.isBehind || watcher.cursor > pair.modRevision || !wantsKind(watcher, isPut)) continue
       open.watchers.add(watcher)
-      wish = Math.max(wish, watcher.previous ? wishes.previous : wishes.event)
+      need = Math.max(need, watcher.previous ? needs.previous : needs.event)
     }
-    asked?.set(group, wish)
-    return wish
+    cached?.set(group, need)
+    return need
   }
 
   #previous(pair: { key: Uint8Array; modRevision: number }, oldRow: Uint8Array): WatchEvent['previous'] {
@@ -167,8 +167,8 @@ export class WatchHub {
   }
 
   #endCommand(): OpenRevision | undefined {
-    if (this.#asked.put.size > 0) this.#asked.put.clear()
-    if (this.#asked.delete.size > 0) this.#asked.delete.clear()
+    if (this.#groupNeeds.put.size > 0) this.#groupNeeds.put.clear()
+    if (this.#groupNeeds.delete.size > 0) this.#groupNeeds.delete.clear()
     this.isCommandPaused = false
     const open = this.#open
     this.#open = undefined

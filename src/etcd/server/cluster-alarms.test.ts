@@ -90,7 +90,7 @@ test('reports survive a change of the leader, but not a silent or removed member
   assert.equal(cluster.known(3n), '')
 })
 
-test('question and answer have the format of docs/internals/formats/peers.md', () => {
+test('request and response have the format of docs/internals/formats/peers.md', () => {
   const cluster = new Cluster()
   cluster.own.set(1n, ['noSpace', 'corrupt'])
   const answer = cluster.at(1n).respond(bytesFromHex('0103020000000000000001'))

@@ -76,7 +76,7 @@ export {
 export { alarmsOfProblems } from './problems.ts'
 
 /** Time limit of the leader for an RPC of another member. That member has a timeout of its own. */
-const questionTimeoutMs = 5000
+const rpcTimeoutMs = 5000
 
 /** All methods of the v3 API by path. Also registers the handlers for RPCs from other members to their leader. */
 export function createEtcdServices(node: EtcdNode): GrpcServices {
@@ -103,7 +103,7 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
 }
 
 function handleRpcs(node: EtcdNode): void {
-  const leases: KindHandler = (request) => handleLeaseRpc(node, request, { timeoutMs: questionTimeoutMs })
+  const leases: KindHandler = (request) => handleLeaseRpc(node, request, { timeoutMs: rpcTimeoutMs })
   const handlers = new Map([
     [rpcKinds.renewLeases, leases],
     [rpcKinds.remainingLeases, leases],

@@ -14,10 +14,10 @@ import {
 import { encodeCommand } from '../mvcc/index.ts'
 import { describeEntry } from './log.ts'
 
-const question = { first: 0, limit: 0, values: false, wait: false, redis: false }
+const defaults = { first: 0, limit: 0, values: false, wait: false, redis: false }
 
-async function read(api: EtcdApi, change: Partial<typeof question> = {}): Promise<LogResponse> {
-  const { message, error } = await api.call('/quorate.Log/Read', encodeLogRequest({ ...question, ...change }))
+async function read(api: EtcdApi, change: Partial<typeof defaults> = {}): Promise<LogResponse> {
+  const { message, error } = await api.call('/quorate.Log/Read', encodeLogRequest({ ...defaults, ...change }))
   assert.equal(error, undefined)
   return decodeLogResponse(message ?? assert.fail('there is an answer'))
 }
@@ -77,7 +77,7 @@ test('each kind of entry is described in words, with the keys that it may change
 test('an answer has the last entries, or those from an index on, up to a limit in number and bytes', async () => {
   const api = openEtcdApi(openTestCore())
   for (let i = 1; i <= 120; i++) await put(api, `k${i}`, 'v')
-  const range = async (change: Partial<typeof question>) => {
+  const range = async (change: Partial<typeof defaults>) => {
     const { entries } = await read(api, change)
     return [entries[0]?.index, entries.at(-1)?.index]
   }
@@ -122,7 +122,7 @@ test('who waits gets the next entry when it is applied, unless the role was lost
   }
   await auth('AuthEnable', 'AuthNameRequest', '{}')
   const { appliedIndex } = api.group.status()
-  const request = encodeLogRequest({ ...question, first: appliedIndex + 1, wait: true })
+  const request = encodeLogRequest({ ...defaults, first: appliedIndex + 1, wait: true })
   const refused = api.call('/quorate.Log/Read', request, new Map([['token', 'alice.alice']]))
   await settle()
   await auth('UserRevokeRole', 'AuthUserRevokeRoleRequest', '{name: alice, role: root}', 'root')

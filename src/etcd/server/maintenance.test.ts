@@ -66,9 +66,9 @@ test('disarming returns the alarms whose cause is gone, and fails while the caus
   assert.doesNotMatch(decodeToText('AlarmResponse', await disarm()), /alarms/)
 })
 
-test('an alarm question reaches the hook of the leader, and fails without that hook', async () => {
-  const question = Uint8Array.from([1, 3, 2, 0, 0, 0, 0, 0, 0, 0, 0])
+test('an alarm request reaches the hook of the leader, and fails without that hook', async () => {
+  const request = Uint8Array.from([1, 3, 2, 0, 0, 0, 0, 0, 0, 0, 0])
   const { api } = open({ serveAlarms: () => Uint8Array.of(0) })
-  assert.deepEqual(await api.group.answerAsLeader(question), Uint8Array.of(0))
-  await assert.rejects(open({}).api.group.answerAsLeader(question), { code: 'unimplemented' })
+  assert.deepEqual(await api.group.answerAsLeader(request), Uint8Array.of(0))
+  await assert.rejects(open({}).api.group.answerAsLeader(request), { code: 'unimplemented' })
 })

@@ -315,16 +315,16 @@ test('a cancelled snapshot stream closes the snapshot', async () => {
   assert.deepEqual(api.group.calls, ['readBarrier', 'snapshot closed'])
 })
 
-test('lease questions have the format of docs/internals/formats/peers.md', async () => {
+test('lease RPCs have the format of docs/internals/formats/peers.md', async () => {
   const api = open()
   await api.call(grantPath, encodeText('LeaseGrantRequest', '{id: 7, ttl: 60}'))
-  const answer = async (question: string): Promise<string> =>
-    hexFromBytes(await api.group.answerAsLeader(bytesFromHex(question)))
+  const answer = async (request: string): Promise<string> =>
+    hexFromBytes(await api.group.answerAsLeader(bytesFromHex(request)))
   assert.equal(await answer('01010207000000000000000900000000000000'), '3d00')
   assert.equal(await answer('0102010700000000000000'), '3c')
 })
 
-test('a malformed question of another member is rejected', async () => {
+test('a malformed request of another member is rejected', async () => {
   const api = open()
   const writer = new ByteWriter()
   writer.u8(2)
