@@ -107,7 +107,8 @@ async function openScans(
       const reason = each.leader === undefined ? 'no leader' : 'its leader does not respond'
       return { ...each, cursor: undefined, place: places[i], reason }
     })
-  if (scans.length === 0) throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${first}`)
+  if (scans.length === 0)
+    throw new QuorateError('topic-not-found', `topic ${topic} has no partition ${first}`)
   const fresh = scans.filter(({ place, leader }) => place === undefined && leader !== undefined)
   const [offsetsOf] = await Promise.all([
     readOffsets(client, scans, { isCommittedOnly: true }),

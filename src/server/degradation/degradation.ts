@@ -2,8 +2,8 @@ import type { Logger, Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
+import { type DegradationCause, decodeCauses, Episodes, severityOf } from './degradation-rules.ts'
 import { Isolation } from './isolation.ts'
-import { decodeCauses, Episodes, type DegradationCause, severityOf } from './degradation-rules.ts'
 import { SlowDisk } from './slow-disk.ts'
 
 interface DegradationOptions {

@@ -22,7 +22,9 @@ export function budgetClusterOf(wired: WiredNode): BudgetCluster {
     redisMembers: () => nodes.membersWith('redis'),
     diskMeasured: (disk) => node.diskMeasured(disk),
     reportShort(resources) {
-      wired.degradation.shortages = resources.map((resource) => (resource === 'disk' ? 'disk-space' : resource))
+      wired.degradation.shortages = resources.map((resource) =>
+        resource === 'disk' ? 'disk-space' : resource,
+      )
     },
     refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
     limitKeys: wired.isDataMember

@@ -28,10 +28,10 @@ import { groupEntryName } from '../../redis-raft/service/index.ts'
 import { Scrubber } from '../../replication/scrub/index.ts'
 import { IncrementSource } from '../backup/increments/index.ts'
 import { BackupSchedule, type RunBackup } from '../backup/schedule/index.ts'
+import { Degradation } from '../degradation/index.ts'
 import { PatternRoleMigration } from '../migrations/index.ts'
 import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
-import { Degradation } from '../degradation/index.ts'
 import { AutoCompaction } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
@@ -224,7 +224,9 @@ export class WiredNode implements GroupZero {
     this.degradation = degradation
     const { coreCalls } = this.cluster
     const dataNode = coreCalls && new CoreHealth(coreCalls)
-    this.health = parts.add(new MemberHealth({ ...common, processes, degradation, quota: this.quota, dataNode }))
+    this.health = parts.add(
+      new MemberHealth({ ...common, processes, degradation, quota: this.quota, dataNode }),
+    )
     if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     const { compaction: policy } = config

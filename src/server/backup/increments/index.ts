@@ -30,7 +30,6 @@ export { jobSeries } from './job-changes.ts'
 export { replayedJobs, sortedJobRows } from './job-replay.ts'
 export { cutWholeKeys, type WholeKeyCut } from './key-changes.ts'
 export { replayedKeys } from './key-replay.ts'
-export { silentGroups } from './offline-watch.ts'
 export {
   groupsOf,
   hasData,
@@ -39,6 +38,7 @@ export {
   oldestMsOf,
   partitionGroupsIn,
 } from './offline-parts.ts'
+export { silentGroups } from './offline-watch.ts'
 export { type ReplayedPart, replayedRevision, replayedTopicId, spoolFor } from './part-replay.ts'
 export { effectSeries } from './redis-changes.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'

@@ -44,7 +44,10 @@ export function hasData({ partitions, coordinatorSlots = [] }: OfflinePart): boo
 }
 
 /** Whether `parts` has the group of `part` with the same `savedMs`. */
-export function isAmong(part: OfflinePart, parts: readonly Pick<OfflinePart, 'group' | 'savedMs'>[]): boolean {
+export function isAmong(
+  part: OfflinePart,
+  parts: readonly Pick<OfflinePart, 'group' | 'savedMs'>[],
+): boolean {
   return parts.some(({ group, savedMs }) => group === part.group && savedMs === part.savedMs)
 }
 
@@ -58,7 +61,11 @@ export function oldestMsOf(parts: readonly Pick<OfflinePart, 'savedMs'>[]): numb
  * Returns `part` with its `savedMs`. That is `lastMs`, the time of the last increment, unless its data was already among the
  * offline parts `before`, perhaps in another group. Then it is the earliest time of those parts.
  */
-export function dated(part: OfflinePart, before: readonly OfflinePart[], lastMs: number | undefined): OfflinePart {
+export function dated(
+  part: OfflinePart,
+  before: readonly OfflinePart[],
+  lastMs: number | undefined,
+): OfflinePart {
   const own = new Set([...(part.partitions ?? []), ...(part.coordinatorSlots ?? [])])
   const related = before.filter(
     ({ group, partitions = [], coordinatorSlots = [] }) =>

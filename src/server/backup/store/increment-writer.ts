@@ -1,7 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { sleep, type Time } from '../../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
-import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest, OfflinePart } from '../increments/index.ts'
+import type {
+  Cursor,
+  IncrementEnd,
+  IncrementPart,
+  IncrementRequest,
+  OfflinePart,
+} from '../increments/index.ts'
 import { markOf } from '../schedule/index.ts'
 import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
 

@@ -98,9 +98,7 @@ export class Confirmations {
   async #run(prompt: Prompt): Promise<void> {
     const running = { ...prompt, isRunning: true, error: undefined }
     this.#set(running)
-    const error = await prompt.action
-      .run(() => this.#open === running)
-      .then(() => undefined, requestErrorOf)
+    const error = await prompt.action.run(() => this.#open === running).then(() => undefined, requestErrorOf)
     if (this.#open !== running) return
     this.#set(error && { ...prompt, error })
     focusSoon(error === undefined ? 'main' : '.question .quiet')
