@@ -18,6 +18,7 @@ export {
   emptyBytes,
   equalBytes,
   hexFromBytes,
+  keyAfter,
   type Latin1Methods,
   latin1FromBytes,
   latin1FromRange,

@@ -1,4 +1,4 @@
-import { emptyBytes, type LeaseId } from '../../base/util/index.ts'
+import { emptyBytes, keyAfter, type LeaseId } from '../../base/util/index.ts'
 import { permissionTypes } from '../../cluster/auth/index.ts'
 import type { BackupRole, BackupUser } from '../../etcd/backup/index.ts'
 import {
@@ -116,7 +116,7 @@ export async function* pairsOf(client: MemberClient, revision: number): AsyncGen
     const { kvs, more }: RangeResponse = await readPage(client, { key, revision, limit })
     yield* kvs
     const last = kvs.at(-1)
-    key = more && last !== undefined ? Uint8Array.of(...last.key, 0) : undefined
+    key = more && last !== undefined ? keyAfter(last.key) : undefined
     const bytes = kvs.reduce((sum, pair) => sum + pair.key.length + pair.value.length, 1)
     limit = Math.min(Math.max(1, Math.floor((kvs.length * pageBytes) / bytes)), pageKeysMax)
   }

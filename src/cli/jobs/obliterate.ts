@@ -2,7 +2,7 @@
  * Deletes a queue. Its topic for producers and what an earlier release has left go first, and its jobs last. So a missing
  * permission removes no job, and after an interruption another run finds the rest.
  */
-import { QuorateError } from '../../base/util/index.ts'
+import { keyAfter, QuorateError } from '../../base/util/index.ts'
 import { orThrow, topicOfQueue } from '../../etcd/job-service/index.ts'
 import { deleteGroup, deleteTopic, type KafkaClient, listGroups } from '../../kafka/client/index.ts'
 import { jobPortOf } from '../../sdk/client/index.ts'
@@ -55,7 +55,7 @@ async function deleteKeys(client: Client, prefix: string): Promise<void> {
     const page = await client.list(prefix, { after, limit: keysPerStep, keysOnly: true })
     const [first, last] = [page[0]?.key, page.at(-1)?.key]
     if (first === undefined || last === undefined) return
-    await client.delete(first, { rangeEnd: Uint8Array.of(...last, 0) })
+    await client.delete(first, { rangeEnd: keyAfter(last) })
     after = last
   }
 }

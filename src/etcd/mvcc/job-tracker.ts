@@ -1,4 +1,4 @@
-import { assert, bytesFromLatin1, copyBytes, latin1FromBytes } from '../../base/util/index.ts'
+import { assert, bytesFromLatin1, copyBytes, keyAfter, latin1FromBytes } from '../../base/util/index.ts'
 import type { KeyRange } from '../../replication/tables/index.ts'
 import { rowKinds } from '../jobs/index.ts'
 import { prefixRange, type Tables } from './tables.ts'
@@ -123,10 +123,6 @@ export class JobTracker {
       left = { ...range, first: keyAfter(last.key) }
     }
   }
-}
-
-function keyAfter(key: Uint8Array): Uint8Array {
-  return Uint8Array.of(...key, 0)
 }
 
 function* rowsIn(cuts: readonly Rows[]): Written {

@@ -4,6 +4,7 @@ import {
   compareBytes,
   copyBytes,
   emptyBytes,
+  keyAfter,
   latin1FromBytes,
   QuorateError,
 } from '../../base/util/index.ts'
@@ -226,12 +227,6 @@ function isWithin({ first, end }: KeyRange, key: Uint8Array): boolean {
     (end === undefined || compareBytes(key, end) < 0) &&
     (first === undefined || compareBytes(key, first) >= 0)
   )
-}
-
-function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
 }
 
 function rowName(table: StateTable, key: Uint8Array): string {

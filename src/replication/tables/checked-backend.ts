@@ -15,11 +15,12 @@ import {
   equalBytes,
   freeMemory,
   hexFromBytes,
+  keyAfter,
   putBytes,
   QuorateError,
 } from '../../base/util/index.ts'
 import type { Batch, KeyRange, Pair, StoreBackend, StoreSize, TableName, VisitPair } from './contract.ts'
-import { keyAfter, rangeInSlices } from './slices.ts'
+import { rangeInSlices } from './slices.ts'
 
 /** The first byte of each row with a checksum. A meta row of a release without checksums begins with 3 instead. */
 const rowFormat = 1

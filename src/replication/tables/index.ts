@@ -45,4 +45,4 @@ export {
 } from './contract.ts'
 export { createMemoryBackend, type MemoryBackend } from './memory-backend.ts'
 export { createStore, OrderedEntries } from './overlay.ts'
-export { keyAfter, rangeInSlices } from './slices.ts'
+export { rangeInSlices } from './slices.ts'

@@ -1,4 +1,4 @@
-import { concatBytes, copyBytes } from '../../base/util/index.ts'
+import { copyBytes, keyAfter } from '../../base/util/index.ts'
 import type { KeyRange, Pair, StoreReader, TableName } from './contract.ts'
 
 /** The number of pairs that are read with one scan. Starts small, because many ranges need only one pair. */
@@ -6,7 +6,6 @@ const firstSlicePairs = 16
 const slicePairsMax = 256
 /** A slice ends after the pair that passes this size, so that large values are not read ahead. */
 const sliceBytesMax = 64 * 1024
-const zeroByte = Uint8Array.of(0)
 
 /** Implements `range` with one `scan` for each slice. So no cursor stays open between two pairs. */
 export function* rangeInSlices(
@@ -31,9 +30,4 @@ export function* rangeInSlices(
     left -= found.length
     rest = range.reverse === true ? { ...range, end: last.key } : { ...range, first: keyAfter(last.key) }
   }
-}
-
-/** The smallest key that is larger than `key`. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  return concatBytes([key, zeroByte])
 }

@@ -1,7 +1,7 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, keyAfter, QuorateError } from '../../base/util/index.ts'
 import type { RangeResponse } from '../../etcd/codec/index.ts'
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
-import { nextKey, type Reading } from '../embedded/index.ts'
+import type { Reading } from '../embedded/index.ts'
 import { pairOf, revisionOf } from './messages.ts'
 
 /** A list with more keys is paginated. */
@@ -68,7 +68,7 @@ class Pages implements FoundKeys {
     if (!this.#isPaged) return this.#range
     const { pairs, revision } = this
     const last = pairs.at(-1)
-    const key = last === undefined ? this.#range.key : nextKey(last.key)
+    const key = last === undefined ? this.#range.key : keyAfter(last.key)
     return { ...this.#range, key, revision, limit: Math.min(this.#keysLeft, this.#pageKeys) }
   }
 

@@ -41,7 +41,6 @@ export { lazyMessaging } from './messaging.ts'
 export { openQuorate } from './node.ts'
 export {
   isReadOnly,
-  nextKey,
   transactionOperation,
 } from './operations.ts'
 export type { WaitOptions } from './requests.ts'

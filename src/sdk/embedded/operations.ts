@@ -1,4 +1,4 @@
-import { concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import {
   type Compare,
   type DeleteRangeOperation,
@@ -58,11 +58,6 @@ export function prefixInterval(prefix: Uint8Array): KeyInterval {
   const rangeEnd = new Uint8Array(prefix.subarray(0, last + 1))
   rangeEnd[last] = (rangeEnd[last] as number) + 1
   return { key: prefix, rangeEnd }
-}
-
-/** The smallest key that is greater than `key`. */
-export function nextKey(key: Uint8Array): Uint8Array {
-  return concatBytes([key, zeroByte])
 }
 
 // ---- operations --------------------------------------------------------------------------------------------------

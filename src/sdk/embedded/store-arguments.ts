@@ -1,4 +1,4 @@
-import { emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { emptyBytes, keyAfter, QuorateError } from '../../base/util/index.ts'
 import {
   type DeleteRangeOperation,
   type KeyInterval,
@@ -23,7 +23,7 @@ import {
   wholeNumber,
 } from '../arguments/index.ts'
 import { ttlSecondsOf } from '../recipes/index.ts'
-import { intervalOf, keyFields, nextKey, orderOf, sortFields } from './operations.ts'
+import { intervalOf, keyFields, orderOf, sortFields } from './operations.ts'
 import type { WaitOptions } from './requests.ts'
 
 /**
@@ -62,7 +62,7 @@ export function readList(prefix: Key, options: ListOptions | undefined): Reading
   if (isPage && (sortTarget !== 'key' || sortOrder === 'descend')) {
     throw invalid('list: after works only if the list is ordered by ascending keys')
   }
-  const interval = { key: isPage ? nextKey(given.after) : key, rangeEnd }
+  const interval = { key: isPage ? keyAfter(given.after) : key, rangeEnd }
   const range = { ...plainRange(interval), limit, keysOnly, revision, sortOrder, sortTarget }
   return { wait: { signal, timeoutMs }, serializable, range }
 }

@@ -28,13 +28,6 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return end
 }
 
-/** The first key after this one. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
-}
-
 export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
   return key.length >= prefix.length && prefix.every((byte, i) => byte === key[i])
 }

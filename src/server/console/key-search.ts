@@ -1,6 +1,5 @@
-import { compareBytes } from '../../base/util/index.ts'
+import { compareBytes, keyAfter } from '../../base/util/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
-import { keyAfter } from './key-level.ts'
 import { type KeyRange, localRange, type VisitorCalls } from './own-calls.ts'
 import type { KeyMatches } from './page-data.ts'
 import { textPattern } from './text-pattern.ts'

@@ -1,5 +1,6 @@
+import { keyAfter } from '../../base/util/index.ts'
 import type { RangeResponse } from '../../etcd/codec/index.ts'
-import { folderOf, hasPrefix, keyAfter, prefixEnd } from './key-level.ts'
+import { folderOf, hasPrefix, prefixEnd } from './key-level.ts'
 import { localRange, type RangeRequest, type VisitorCalls } from './own-calls.ts'
 import type { Level, LevelEntry } from './page-data.ts'
 

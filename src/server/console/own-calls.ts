@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { callerOf, clientNameOf } from '../../base/platform/index.ts'
+import { keyAfter } from '../../base/util/index.ts'
 import {
   type DescribeQueuesRequest,
   type DescribeQueuesResponse,
@@ -31,7 +32,6 @@ import {
   type WriteJobsResponse,
 } from '../../etcd/codec/index.ts'
 import { type CallContext, type Calls, GrpcError, grpcStatus, startLocalCall } from '../../net/grpc/index.ts'
-import { keyAfter } from './key-level.ts'
 
 const timeoutMs = 5_000
 /** etcd's number for the permission to write without reading. */

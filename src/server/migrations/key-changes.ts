@@ -2,6 +2,7 @@ import { type Entropy, randomU64, type Time } from '../../base/io/index.ts'
 import {
   emptyBytes,
   finish,
+  keyAfter,
   type LeaseId,
   present,
   QuorateError,
@@ -88,7 +89,7 @@ export function keysUnder(
 ): Uint8Array[] {
   const first = utf8Encode(prefix)
   const interval = {
-    key: after === undefined ? first : Uint8Array.of(...after, 0),
+    key: after === undefined ? first : keyAfter(after),
     rangeEnd: present(prefixRange(first).end, 'text'),
   }
   return rangeOf(core, { ...plainRange(interval), limit, keysOnly: true }).map(({ key }) => key)

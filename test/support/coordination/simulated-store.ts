@@ -1,6 +1,6 @@
 // The real state machine on one simulated server, and programs that use it from machines of their own. Time is virtual.
 import assert from 'node:assert/strict'
-import { emptyBytes, QuorateError, SeededRandom } from '../../../src/base/util/index.ts'
+import { emptyBytes, keyAfter, QuorateError, SeededRandom } from '../../../src/base/util/index.ts'
 import {
   type Applied,
   type ConsistentCore,
@@ -30,12 +30,7 @@ import type {
 import { bytes, leaseId, optionalBytes } from '../../../src/sdk/arguments/index.ts'
 import type { Calls } from '../../../src/sdk/embedded/calls.ts'
 import { copyEvent, copyPair, copyTransactionResult } from '../../../src/sdk/embedded/copies.ts'
-import {
-  intervalOf,
-  isReadOnly,
-  nextKey,
-  transactionOperation,
-} from '../../../src/sdk/embedded/operations.ts'
+import { intervalOf, isReadOnly, transactionOperation } from '../../../src/sdk/embedded/operations.ts'
 import { openWatch } from '../../../src/sdk/embedded/watch.ts'
 import {
   type Coordination,
@@ -165,7 +160,7 @@ export class SimulatedProgram implements KeyStore {
   async list(prefix: Key, options: ListOptions = {}): Promise<KeyValueList> {
     const { revision = 0, limit = 0, keysOnly = false, after } = options
     const interval = intervalOf('list', { key: bytes(prefix, 'prefix'), rangeEnd: emptyBytes, prefix: true })
-    const key = after === undefined ? interval.key : nextKey(bytes(after, 'after'))
+    const key = after === undefined ? interval.key : keyAfter(bytes(after, 'after'))
     const found = await this.#read(options, {
       ...plainRange({ ...interval, key }),
       revision,

@@ -3,8 +3,8 @@
  * renames exchange the two, and a start completes or undoes them, so a crash at any point leaves one whole store.
  */
 import type { Disk } from '../../../base/io/index.ts'
-import { compareBytes, emptyBytes, QuorateError } from '../../../base/util/index.ts'
-import { keyAfter, keySizeMax, type Pair, type StoreReader, type TableName } from '../../tables/index.ts'
+import { compareBytes, emptyBytes, keyAfter, QuorateError } from '../../../base/util/index.ts'
+import { keySizeMax, type Pair, type StoreReader, type TableName } from '../../tables/index.ts'
 
 export interface StorePlace {
   readonly disk: Disk
