@@ -86,7 +86,7 @@ export class DatabaseOperator {
   #commandsOf(change: DatabaseChange): [database: number, command: Command] {
     const { random } = this.#calls
     // Database 0 is always-writable in some runs.
-    const any = random.between(0, 1)
+    const any = random.between(0, 2)
     switch (change.kind) {
       case 'limit':
         return [any, ['CONFIG', 'SET', 'maxmemory', tinyLimit, 'maxmemory-policy', random.pick(policies)]]

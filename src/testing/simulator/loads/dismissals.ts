@@ -124,7 +124,7 @@ export class Dismissals {
     const { scheduler, options } = this.#cluster
     const sentAt = scheduler.now
     for (const node of this.#members()) {
-      const database = options.consistentRedis ? this.#random.between(0, 1) : 0
+      const database = options.consistentRedis ? this.#random.between(0, 2) : 0
       for (const protocol of this.#guests.protocolsAt(node)) {
         void this.#guests.write(protocol, node, login, database).then((isAccepted) => {
           // The cluster no longer waits for a node that it has removed, and takes no data from it.
