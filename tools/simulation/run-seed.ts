@@ -13,8 +13,8 @@ import {
   simulateTwice,
   tellStory,
   type Violation,
-  withImpatientClients,
   withDegradedNodes,
+  withImpatientClients,
 } from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from './plan.ts'
 import { serverOf } from './servers.ts'

@@ -52,7 +52,9 @@ export async function runStatus(args: KeyArguments): Promise<void> {
       reports.map(({ id, name, role, status, advertised, problems }) => [
         ...[name || undefined, hexId(id), role, advertised?.version ?? status?.version],
         ...[status?.raftTerm, status?.raftAppliedIndex, status && Math.ceil(status.dbSize / mebibyte)],
-        ...[advertised?.kafka, advertised?.redis].map((address) => address?.url.replace(/^(?:plaintext|redis):\/\//, '')),
+        ...[advertised?.kafka, advertised?.redis].map((address) =>
+          address?.url.replace(/^(?:plaintext|redis):\/\//, ''),
+        ),
         problems.join('; ') || undefined,
       ]),
     )
@@ -92,7 +94,13 @@ async function reportOf(
     const status = decodeStatusResponse(await client.call('/etcdserverpb.Maintenance/Status', emptyBytes))
     const role = known.role ?? (status.leader === id ? 'leader' : 'follower')
     const advertised = ownOf(await nodesOf(client))
-    return { ...known, role, status, advertised, problems: [...status.errors, ...processProblemsOf(advertised)] }
+    return {
+      ...known,
+      role,
+      status,
+      advertised,
+      problems: [...status.errors, ...processProblemsOf(advertised)],
+    }
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return { ...known, problems: [error.message] }

@@ -82,7 +82,8 @@ export function nodeAddressesOf({ header, members }: MembersViewResponse): NodeA
         kafka: addressOf(advertised.get('kafka')),
         redis: addressOf(advertised.get('redis')),
         processesDown: advertised.get('processes')?.match(/[\w-]+(?==(?!alive))/g) ?? [],
-        joined: name === undefined ? undefined : { name, clientUrls: advertised.get('clients')?.split(',') ?? [] },
+        joined:
+          name === undefined ? undefined : { name, clientUrls: advertised.get('clients')?.split(',') ?? [] },
       }
     })
   const rank = ({ id, isUp }: NodeAddresses): number => (id === header?.memberId ? 0 : isUp ? 1 : 2)

@@ -155,8 +155,8 @@ export {
   type Told,
   type UnaryCall,
   type WatchListener,
-  withImpatientClients,
   withDegradedNodes,
+  withImpatientClients,
 } from './cluster/index.ts'
 export {
   createSimulatedDisk,

@@ -9,8 +9,8 @@ import {
   drawOptions,
   drawPlacedOptions,
   type SimulationOptions,
-  withImpatientClients,
   withDegradedNodes,
+  withImpatientClients,
   withTopic,
 } from './cluster/options.ts'
 import { startQuorate } from './quorate/quorate-server.ts'

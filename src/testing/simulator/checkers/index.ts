@@ -36,7 +36,7 @@ export {
   type ShareBeginning,
 } from './check-group-changes.ts'
 export { checkGroupMembers } from './check-group-members.ts'
-export { checkHandover, type SeenLeader, type DegradedPeriod } from './check-handover.ts'
+export { checkHandover, type DegradedPeriod, type SeenLeader } from './check-handover.ts'
 export {
   type ClosedPipeline,
   checkClosedPipeline,

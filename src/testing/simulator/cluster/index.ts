@@ -38,8 +38,8 @@ export {
   hasClockFaults,
   optionNames,
   type SimulationOptions,
-  withImpatientClients,
   withDegradedNodes,
+  withImpatientClients,
 } from './options.ts'
 export { PlacedServers } from './placed-servers.ts'
 export { isCalm, type RedisExtra } from './redis-extras.ts'

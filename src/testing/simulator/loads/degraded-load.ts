@@ -1,5 +1,5 @@
 import { present, SeededRandom } from '../../../base/util/index.ts'
-import { checkHandover, type SeenLeader, type DegradedPeriod, type Violation } from '../checkers/index.ts'
+import { checkHandover, type DegradedPeriod, type SeenLeader, type Violation } from '../checkers/index.ts'
 import type { ClusterNode, Journal, SimulatedCluster } from '../cluster/index.ts'
 
 const degradedStream = 0x51c4
@@ -69,7 +69,9 @@ export class DegradedLoad {
         scheduler.after(beginMs + ms, () => this.#set(degraded, cause, count % 2 === 0))
       scheduler.after(untilAt - fromAt, () => this.#set(degraded, cause, false))
     }
-    this.#cluster.mark(`${cause} at ${areAllDegraded ? 'all nodes' : 'one node'}${hasRespite ? ', twice' : ''}`)
+    this.#cluster.mark(
+      `${cause} at ${areAllDegraded ? 'all nodes' : 'one node'}${hasRespite ? ', twice' : ''}`,
+    )
     if (options.faults.length > 0) return
     // The first and the last slow write can look like a hung disk, which moves a leadership away and back.
     const hung = cause === 'stalled disk' ? 2 : 0
