@@ -68,6 +68,7 @@ export class Forwarder {
   /** The attempts without an outcome, by sequence. */
   readonly #attempts = new PendingMap<number, Attempt>()
   #bundle: Bundle | undefined
+  #isStopped = false
 
   constructor(options: ForwarderOptions) {
     this.#options = options
@@ -129,11 +130,21 @@ export class Forwarder {
     return writeRoll(waiting.map(({ sequence }) => sequence))
   }
 
-  /** Frees the watches of a client. If the message is lost, they go with the term. */
-  unwatch(clientId: number): void {
-    this.#flush()
-    const target = this.target()
-    if (target !== undefined) void this.#ask(target, this.#message('unwatch', target.term, clientId))
+  /**
+   * Frees the watches of a client. It tries again while the leader is out of reach, unless the client watches anew. A leader drops
+   * all watches when its term ends, or when it loses this node.
+   */
+  async unwatch(clientId: number, watchesAnew: () => boolean): Promise<void> {
+    const { time, self } = this.#options
+    const endMs = time.monotonicMs() + waitMsMax
+    while (!this.#isStopped && this.#options.leader()?.leader !== self && time.monotonicMs() < endMs) {
+      this.#flush()
+      const target = this.target()
+      const response = target && (await this.#ask(target, this.#message('unwatch', target.term, clientId)))
+      if (response === 'retry') return
+      await sleep(time, retryMs)
+      if (watchesAnew()) return
+    }
   }
 
   /** Call it when an applied entry names a call. If the entry has the replies, the attempt ends with them. */
@@ -158,6 +169,7 @@ export class Forwarder {
   }
 
   stop(): void {
+    this.#isStopped = true
     for (const attempt of this.#attempts.values()) this.#end(attempt, 'unknown')
   }
 
