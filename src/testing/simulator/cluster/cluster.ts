@@ -67,6 +67,7 @@ export class SimulatedCluster {
   #isHealed = false
   /** The leader at the time when the current joint configuration was seen. */
   #jointLeader: string | undefined
+  readonly #firstVersion: number
   #isUpgrading = false
 
   constructor(setup: {
@@ -98,6 +99,7 @@ export class SimulatedCluster {
     const members = names.map((name) => ({ name, host: name, port: peerPort }))
     const spares = options.members ? spareMachines : options.dataNodes || (options.dataMembers ?? 0)
     const version = options.faults.includes('upgrade') ? clusterVersionMin : clusterVersionMax
+    this.#firstVersion = version
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({
@@ -556,7 +558,7 @@ export class SimulatedCluster {
     if (event === 'role' && fields?.role === 'leader') this.lastElectedAt = this.scheduler.now
     if (event === 'node-failed') this.mark(`${event}: ${fields?.code}`)
     if (event !== 'members-changed') return
-    if (Number(fields?.clusterVersion) > clusterVersionMin) this.mark('cluster version raised')
+    if (Number(fields?.clusterVersion) > this.#firstVersion) this.mark('cluster version raised')
     const leader = this.leader?.name
     if (fields?.outgoing !== '') {
       this.mark('joint configuration')
