@@ -1,5 +1,6 @@
 // Keys with their history and leases, and users.
 import assert from 'node:assert/strict'
+import { eventually } from '../processes/harness.ts'
 import { allKeys, bytes, messagesOf, numberOf, revisionOf } from '../support/keys.ts'
 import { withClient } from './library.ts'
 import type { Sample, Server } from './sample.ts'
@@ -10,8 +11,13 @@ const roundCount = 150
 
 export const keys: Sample = {
   async write({ node }) {
-    await node.must('leaseGrant', lease)
-    await node.must('leaseGrant', { ...lease, ID: 8n })
+    for (const ID of [lease.ID, 8n])
+      await eventually(`the lease ${ID}`, async () => {
+        const { code, text } = await node.call('leaseGrant', { ...lease, ID })
+        // An attempt that has timed out may have granted it.
+        assert.ok(code === 0 || text === 'etcdserver: lease already exists', text)
+        return true
+      })
     // Enough for several snapshots and log segments.
     for (let i = 0; i < roundCount; i++) {
       await node.must('put', { key: bytes(`key/${i % 40}`), value: bytes(`${i} `.repeat(i)) })
