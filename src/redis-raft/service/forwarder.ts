@@ -131,8 +131,8 @@ export class Forwarder {
   }
 
   /**
-   * Frees the watches of a client. It tries again while the leader is out of reach, unless the client watches anew. A leader drops
-   * all watches when its term ends, or when it loses this node.
+   * Frees the watches of a client. It tries again while the leader is out of reach, unless the client watches anew. A leader
+   * drops all watches when its term ends, or when it loses this node.
    */
   async unwatch(clientId: number, watchesAnew: () => boolean): Promise<void> {
     const { time, self } = this.#options
