@@ -197,12 +197,12 @@ test('a member of a share group gives back the records whose headers do not fit 
   const { decompress } = recordCompression
   const consumer = new ShareConsumer(client, { group: 'work', topic: 'dense', memberId: 'a', decompress })
   await consumer.join()
-  t.after(() => consumer.end())
   const taken: number[][] = []
   for await (const records of consumer.take(() => 10)) {
     if (records.length > 0) taken.push(records.map(({ offset }) => offset))
     if (taken.flat().length === 7) break
   }
+  await consumer.leave()
   assert.deepEqual(taken, [
     [0, 1, 2, 3, 4],
     [5, 6],

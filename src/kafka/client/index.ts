@@ -16,7 +16,7 @@
  * `login`, `metadata` (the report of one broker), `known-topics` (the newest of all reports), `client` (leaders, retries),
  * `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`, `transactional-producer`; `received-batch`,
  * `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions` and `consumer`; `share-session`,
- * `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
+ * `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
@@ -55,9 +55,8 @@ export { Producer } from './producer.ts'
 export { Publisher } from './publisher.ts'
 export type { ReceivedBatch, ReceivedRecord } from './received-batch.ts'
 export { keyOf, type Position, type ReadOptions, RecordReader } from './record-reader.ts'
-export { ShareConsumer } from './share-consumer.ts'
+export { type HeldRecord, ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
-export type { HeldRecord } from './share-locks.ts'
 export { positionsAt, type Start } from './start-positions.ts'
 export {
   configureTopic,

@@ -5,15 +5,16 @@ import { calls } from './calls.ts'
 import type { KafkaClient } from './client.ts'
 import type { ClusterTopic } from './known-topics.ts'
 import { check } from './refusals.ts'
-import { type HeldRecord, ShareLocks } from './share-locks.ts'
-import { type ShareOptions, ShareSession } from './share-session.ts'
+import { type DeliveredRecord, type ShareOptions, ShareSession } from './share-session.ts'
 
 export interface ShareConsumerOptions extends ShareOptions {
   readonly topic: string
-  /** Renews locks until their records are acknowledged. Otherwise a member that hangs loses them. */
-  readonly renews?: boolean
-  /** The group's `share.redelivery.delay.ms`. With it, `lost` is aborted in time also if the leader changes unnoticed. */
-  readonly redeliveryMs?: number | undefined
+}
+
+/** A record that no other member gets until this one acknowledges it, or its lock expires. */
+export interface HeldRecord extends DeliveredRecord {
+  /** `release` gives the record to another member. Resolves with whether the server has confirmed this, and never rejects. */
+  acknowledge(type: 'accept' | 'release'): Promise<boolean>
 }
 
 const waitMs = 500
@@ -42,10 +43,9 @@ export class ShareConsumer {
   readonly #client: KafkaClient
   readonly #options: ShareConsumerOptions
   readonly #sessions = new Map<number, ShareSession>()
-  readonly #locks: ShareLocks
   /** The number of records that each pending fetch may bring, by leader. */
   readonly #fetching = new Map<number, number>()
-  #arrived: HeldRecord[] = []
+  readonly #arrived: HeldRecord[] = []
   #failure: unknown
   #wake: () => void = () => undefined
   /** The topic. It is undefined after a failure, because it may have been deleted and created again. */
@@ -63,16 +63,6 @@ export class ShareConsumer {
   constructor(client: KafkaClient, options: ShareConsumerOptions) {
     this.#client = client
     this.#options = options
-    this.#locks = new ShareLocks(
-      client.time,
-      options.renews ? (failed) => this.#reopen(failed) : undefined,
-      options.redeliveryMs,
-    )
-  }
-
-  /** Whether `poll` may return records without asking for more. */
-  get isFetching(): boolean {
-    return this.#fetching.size > 0 || this.#arrived.length > 0
   }
 
   /** Makes `take` end. */
@@ -128,9 +118,7 @@ export class ShareConsumer {
       this.#failure = undefined
       throw failure
     }
-    const arrived = this.#arrived.splice(0)
-    for (const record of arrived) if (record.lost.aborted) void record.acknowledge('release')
-    return arrived.filter(({ lost }) => !lost.aborted)
+    return this.#arrived.splice(0)
   }
 
   /** Leaves the group. Other members get the records that were not acknowledged. */
@@ -138,16 +126,7 @@ export class ShareConsumer {
     this.#memberEpoch = leaving
     this.#heartbeat?.cancel()
     await Promise.all(Array.from(this.#sessions.values(), (session) => session.close()))
-    this.#locks.end(new QuorateError('stopped', 'the member has left its group'))
     await this.#beat()
-  }
-
-  /** Ends all locks and timers without a word to the servers. */
-  end(): void {
-    this.#memberEpoch = leaving
-    this.#heartbeat?.cancel()
-    this.#locks.end(new QuorateError('stopped', 'the member has stopped'))
-    this.stop()
   }
 
   #pause(delayMs: number): Promise<void> {
@@ -246,7 +225,6 @@ export class ShareConsumer {
     { partitions, count, maxWaitMs }: { partitions: readonly number[]; count: number; maxWaitMs: number },
   ): Promise<void> {
     const { time } = this.#client
-    const sentMs = time.monotonicMs()
     this.#fetching.set(broker, count)
     const records = await session.fetch(partitions, count, maxWaitMs)
     this.#fetching.delete(broker)
@@ -255,9 +233,10 @@ export class ShareConsumer {
       this.#failure = session.failure
       this.#topic = undefined
     }
-    // The records of a session that has failed are used only if renewals can keep their locks.
-    if (records.length > 0 && (session.failure === undefined || this.#options.renews)) {
-      this.#arrived = this.#arrived.concat(records.map((record) => this.#locks.hold(session, record, sentMs)))
+    // The server releases the records of a session that has failed.
+    if (records.length > 0 && session.failure === undefined) {
+      for (const record of records)
+        this.#arrived.push({ ...record, acknowledge: (type) => session.acknowledge(record, type) })
       this.#arrivedMs = time.monotonicMs()
     }
     this.#wake()
@@ -269,17 +248,5 @@ export class ShareConsumer {
     const session = new ShareSession(this.#client, broker, topic, this.#options)
     this.#sessions.set(broker, session)
     return session
-  }
-
-  async #reopen(failed: ShareSession): Promise<(partition: number) => ShareSession | undefined> {
-    const [topic] = await this.#client.topics([failed.topic.name])
-    if (topic?.id !== failed.topic.id)
-      throw new QuorateError('topic-not-found', `topic ${failed.topic.name} was deleted`)
-    return (partition) => {
-      const leader = topic.partitions[partition]?.leader
-      return leader === undefined || this.#memberEpoch === leaving
-        ? undefined
-        : this.#sessionAt(leader, topic)
-    }
   }
 }

@@ -28,7 +28,7 @@ export interface DeliveredRecord extends ReceivedRecord {
   readonly deliveryCount: number
 }
 
-export interface Place {
+interface Place {
   readonly partition: number
   readonly offset: number
 }
@@ -44,14 +44,12 @@ interface Outcome {
   readonly errorMessage: string | undefined
 }
 
-const types = { gap: 0, accept: 1, release: 2, renew: 4 } as const
+const types = { gap: 0, accept: 1, release: 2 } as const
 /** The `ShareAcquireMode` that never gives more records than wanted. Older versions of Kafka send whole batches. */
 const recordLimit = 1
 const bytesDefault = 8 * 1024 * 1024
 /** The records of a response are in memory together, so their headers are limited. Records beyond the limit are released. */
 const responseHeadersMax = 1_000_000
-/** The lock time that is assumed if a server does not tell it. */
-const lockMsDefault = 30_000
 const lastEpoch = -1
 const epochMax = 0x7fff_ffff
 
@@ -75,7 +73,6 @@ export class ShareSession {
   readonly #requests = new Set<Promise<unknown>>()
   #unsent: Acknowledgement[] = []
   #epoch = 0
-  lockMs: number = lockMsDefault
   /** Why the session has ended. */
   failure: QuorateError | undefined
 
@@ -104,7 +101,6 @@ export class ShareSession {
         forgottenTopicsData: [],
       })
       this.#isFine(response)
-      this.lockMs = response.acquisitionLockTimeoutMs || this.lockMs
       for (const result of response.responses.flatMap((topic) => topic.partitions)) {
         const { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage } = result
         if (this.#isFine({ errorCode, errorMessage })) storedIn.add(result.partitionIndex)
@@ -127,19 +123,6 @@ export class ShareSession {
     })
   }
 
-  /** Renews locks, and resolves with the partitions in which the member now holds all of these records. */
-  async renew(places: readonly Place[]): Promise<ReadonlySet<number>> {
-    const added = new Set(
-      places.map(({ partition }) => partition).filter((each) => !this.#partitions.has(each)),
-    )
-    // New partitions are added to the session first. The server releases records only in the partitions of a session, and only a
-    // fetch begins one.
-    if (added.size > 0) await this.fetch([...added], 0, 0)
-    return await this.#acknowledge(
-      places.map(({ partition, offset }) => ({ partition, offset, type: types.renew })),
-    )
-  }
-
   /** Sends the last acknowledgements. Others get the remaining records. */
   async close(): Promise<void> {
     // The last request has to follow all others.
@@ -152,12 +135,12 @@ export class ShareSession {
 
   /**
    * Runs `request` unless the session has failed, and tells each acknowledgement its outcome. `request` collects the partitions
-   * whose acknowledgements the server has stored, which are also returned.
+   * whose acknowledgements the server has stored.
    */
   async #send(
     acknowledgements: readonly Acknowledgement[],
     request: (storedIn: Set<number>) => Promise<void>,
-  ): Promise<ReadonlySet<number>> {
+  ): Promise<void> {
     const storedIn = new Set<number>()
     if (this.failure === undefined) {
       const sent = request(storedIn).catch((error: unknown) => {
@@ -169,14 +152,13 @@ export class ShareSession {
       this.#requests.delete(sent)
     }
     for (const { partition, stored } of acknowledgements) stored?.(storedIn.has(partition))
-    return storedIn
   }
 
   /**
    * Sends acknowledgements without waiting for a pending fetch. The server acts on them at once, and only its response comes
    * later.
    */
-  #acknowledge(acknowledgements: readonly Acknowledgement[]): Promise<ReadonlySet<number>> {
+  #acknowledge(acknowledgements: readonly Acknowledgement[]): Promise<void> {
     return this.#send(acknowledgements, async (storedIn) => {
       const request = this.#header(acknowledgements, [])
       const response = await this.#client.callBroker(this.#broker, calls.shareAcknowledge, request)
@@ -204,8 +186,7 @@ export class ShareSession {
       return { partitionIndex, acknowledgementBatches: batchesOf(theirs.get(partitionIndex) ?? []) }
     })
     const topics = partitions.length === 0 ? [] : [{ topicId: this.topic.id, partitions }]
-    const isRenewAck = acknowledgements.some(({ type }) => type === types.renew)
-    return { groupId, memberId, shareSessionEpoch, isRenewAck, topics }
+    return { groupId, memberId, shareSessionEpoch, isRenewAck: false, topics }
   }
 
   /**
