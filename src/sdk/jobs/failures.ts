@@ -14,6 +14,11 @@ export function awaitsUpgrade(error: unknown): error is QuorateError {
   )
 }
 
+/** Whether an error says nothing about a job: the cluster is in trouble or full, or others keep changing the same keys. */
+export function isOfCluster(error: unknown): boolean {
+  return isPassing(error) || isQuorateError(error, 'disk-full', 'conflict')
+}
+
 /** Whether the same request may succeed when the cluster has recovered. */
 export function isPassing(error: unknown): boolean {
   return isQuorateError(

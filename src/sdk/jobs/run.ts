@@ -6,6 +6,7 @@ import { type OpenTransaction, refuseOptions } from '../api/index.ts'
 import { isTraced, traceProcess } from '../tracing/index.ts'
 import type { Job, RunningJob, TransactionKeys, WorkOptions } from './contract.ts'
 import { stackOf, textOf } from './errors.ts'
+import { isOfCluster } from './failures.ts'
 import type { Queue } from './new-jobs.ts'
 import { callable, delay, jsonOf } from './options.ts'
 import { type StepHost, Steps } from './steps.ts'
@@ -55,8 +56,8 @@ export class Run implements StepHost {
   #isSendingProgress = false
   #timers: Timer[] | undefined
   #committing: Promise<unknown> | undefined
-  /** The error of the last commit that has given up because others kept changing its keys. */
-  #conflict: unknown
+  /** The last error with which the cluster has failed a change of this run. It does not use up an attempt. */
+  #clusterError: unknown
   #sleepsIn: readonly JobWait[] | undefined
   #isCommitted = false
   /** The server has refused a change because the job is cancelled, so the work of the handler is incomplete. */
@@ -246,8 +247,8 @@ export class Run implements StepHost {
     if (error instanceof RetryRequest)
       return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
     if (step !== undefined) return this.#failure(error, { isPermanent: true, step })
-    // The job is not to blame if others kept changing the keys of its commit.
-    if (error !== undefined && error === this.#conflict) return this.#failure(error, { keepsAttempt: true })
+    if (error !== undefined && error === this.#clusterError)
+      return this.#failure(error, { keepsAttempt: true })
     const { guarded, retryIf } = this.#settings
     return this.#failure(error, { isPermanent: guarded('retryIf', () => retryIf?.(error, job)) === false })
   }
@@ -334,8 +335,7 @@ export class Run implements StepHost {
         return result
       })
     } catch (error) {
-      if (isQuorateError(error, 'conflict')) this.#conflict = error
-      this.#isRefused ||= isSent && isQuorateError(error, 'cancelled')
+      if (isSent || isQuorateError(error, 'conflict')) this.#noteRefusal(error)
       throw error
     }
   }
@@ -344,9 +344,14 @@ export class Run implements StepHost {
     try {
       await this.queue.client.writer.write(operation)
     } catch (error) {
-      this.#isRefused ||= isQuorateError(error, 'cancelled')
+      this.#noteRefusal(error)
       throw error
     }
+  }
+
+  #noteRefusal(error: unknown): void {
+    if (isOfCluster(error)) this.#clusterError = error
+    this.#isRefused ||= isQuorateError(error, 'cancelled')
   }
 
   #commit(work: (keys: TransactionKeys) => Promise<unknown>): Promise<unknown> {

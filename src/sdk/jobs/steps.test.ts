@@ -1,6 +1,7 @@
 // Steps, sleeps and events, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
 import { forever, names, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import type { JobWorker, RunningJob, TransactionKeys, WorkOptions } from './index.ts'
 
 const dayMs = 86_400_000
@@ -136,7 +137,7 @@ story('commitStep changes its keys once, although its response is lost and its w
   )
   await s.cluster.until(() => !first.machine.isRunning, 'the worker dies')
   await deploy(s, async (job) => [job.attempt, await job.commitStep('count', count)])
-  assert.deepEqual([await resultOf(s), await s.complete(s.adder.keys.getJson('count'))], [[2, 1], 1])
+  assert.deepEqual([await resultOf(s), await s.complete(s.adder.keys.getJson('count'))], [[1, 1], 1])
   assert.deepEqual(await s.complete(s.adder.queue('receipts').counts()), { ...none, pending: 1 })
 })
 
@@ -395,6 +396,38 @@ story('a job waits for the calls that its handler has not awaited, and fails wit
     Promise.all([keys.getJson('commit'), keys.getJson('commitStep'), parts.counts()]),
   )
   assert.deepEqual(found, [2, 2, { ...none, pending: 600 }])
+})
+
+story('a handler does not catch the failures of the cluster, which use up no attempt', async (s) => {
+  const program = s.program('w')
+  const parts = program.queue('parts')
+  const calls: Record<string, (job: RunningJob<string>, refuse: () => void) => Promise<unknown>> = {
+    'outcome-unknown': (job, refuse) => job.commitStep('hold', async () => refuse()),
+    'disk-full': (job, refuse) => {
+      refuse()
+      return job.children('parts', parts, [{ data: '' }])
+    },
+  }
+  const [caught, reported]: [unknown[], unknown[]] = [[], []]
+  const handler: Handler = (job) => {
+    const code = job.id as 'disk-full'
+    const refuse = (): void => {
+      if (!reported.includes(code)) program.line.refusal = new QuorateError(code, 'says the test')
+    }
+    return calls[code]?.(job, refuse).catch((error) => caught.push(error))
+  }
+  const onError = (error: unknown): void => {
+    reported.push((error as QuorateError).code)
+    program.line.refusal = undefined
+  }
+  await s.complete(
+    Promise.all([parts.work(() => undefined), program.jobs.work(handler, { attempts: 1, onError })]),
+  )
+  for (const id of Object.keys(calls)) {
+    await s.complete(s.adder.jobs.add('', { id }))
+    await s.untilState(id, 'finished')
+  }
+  assert.deepEqual([caught, reported], [[], Object.keys(calls)])
 })
 
 story('any event wakes a job that sleeps in a wait which a deploy has renamed', async (s) => {

@@ -14,6 +14,7 @@ import { booleanValue, invalid, optional, readFields } from '../arguments/index.
 import { traceSend } from '../tracing/index.ts'
 import type { ChildOutcome, TransactionKeys } from './contract.ts'
 import { errorOfRecord, recordOfError } from './errors.ts'
+import { isOfCluster } from './failures.ts'
 import { type CheckedJob, checkedJobs, type Queue, queues, traced } from './new-jobs.ts'
 import { callable, delay, jsonOf, shortText, timeout } from './options.ts'
 import { parsed, resultOf, stateNames } from './shown.ts'
@@ -75,7 +76,7 @@ export class Steps {
   step(name: string, work: () => unknown): Promise<unknown> {
     return this.#step('step', name, work, async () => {
       const step = this.#recordOf(name, await insideStep.run(this, work))
-      await this.#host.write({ kind: 'step', step })
+      await this.#orEndRun(this.#host.write({ kind: 'step', step }))
       return step
     })
   }
@@ -84,7 +85,7 @@ export class Steps {
     const recordOf = async (keys: TransactionKeys): Promise<RecordStep> =>
       this.#recordOf(name, await insideStep.run(this, work, keys))
     return this.#step('commitStep', name, work, () =>
-      this.#host.transact(recordOf, (step) => ({ kind: 'step', step })),
+      this.#orEndRun(this.#host.transact(recordOf, (step) => ({ kind: 'step', step }))),
     )
   }
 
@@ -106,6 +107,18 @@ export class Steps {
     }
     return this.order.add(progress, (error) => {
       if (this.#thrown.has(error)) this.#failed.push({ name, error })
+    })
+  }
+
+  /**
+   * Ends the run if the cluster fails this call, and then never settles. A handler that caught such an error would compensate a
+   * step that may have happened. The next run learns whether it has.
+   */
+  #orEndRun<Result>(call: Promise<Result>): Promise<Result> {
+    return call.catch((error: unknown) => {
+      if (!isOfCluster(error)) throw error
+      this.#host.fail(error)
+      return new Promise<never>(() => undefined)
     })
   }
 
@@ -132,7 +145,7 @@ export class Steps {
     for (const { name, error } of this.#failed.splice(0)) {
       this.#lasting.set(error, name)
       const step = { run: this.#host.message.run, name, value: recordOfError(error), isFailed: true }
-      const writing = this.#host.write({ kind: 'step', step })
+      const writing = this.#orEndRun(this.#host.write({ kind: 'step', step }))
       const all = Promise.all([this.#recordingFailures, writing])
       this.#recordingFailures = all
       // The run fails if the record does.
@@ -180,12 +193,12 @@ export class Steps {
       if (recorded === undefined || recorded.added < recorded.total) {
         const checked = checkedJobs(queue, 'children', jobs)
         if (this.#recordingFailures !== undefined) await this.#recordingFailures
-        await this.#addChildren(name, queue, checked, recorded?.added ?? 0)
+        await this.#orEndRun(this.#addChildren(name, queue, checked, recorded?.added ?? 0))
         if (checked.length === 0) return { outcome: () => [] }
       }
       if (recorded?.isDone !== true) return { wait: { name, kind: stepKind.children, delayMs: undefined } }
       const outcome = async (): Promise<unknown[]> => {
-        const children = await this.#readChildren(recorded)
+        const children = await this.#orEndRun(this.#readChildren(recorded))
         try {
           return children.map((child) => (settled ? outcomeOf(child) : resultOf(child, queue.keepsResults)))
         } catch (error) {
