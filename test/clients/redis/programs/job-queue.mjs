@@ -38,7 +38,8 @@ export function openQueue(name, { host, redisPort }, shared = {}) {
       return job && { state: ends[state] ?? 'waiting', progress: job.progress, error: job.failedReason }
     },
     result: async (id) => {
-      events ??= new QueueEvents(name, { connection })
+      // By default it reads only the events after its first read, which can begin after it says that it is ready.
+      events ??= new QueueEvents(name, { connection, lastEventId: '0-0' })
       await events.waitUntilReady()
       return await (await queue.getJob(id)).waitUntilFinished(events)
     },
