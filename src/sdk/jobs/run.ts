@@ -109,6 +109,10 @@ export class Run implements StepHost {
     this.#after(cleanUpMs, () => this.#ending.resolve('abandoned'))
   }
 
+  get isAbandoned(): boolean {
+    return this.#isAbandoned
+  }
+
   get #controller(): AbortController {
     this.#aborted ??= new AbortController()
     return this.#aborted
@@ -216,7 +220,7 @@ export class Run implements StepHost {
   suspend(waits: readonly JobWait[]): void {
     if (this.#isOver) return
     this.#sleepsIn = waits
-    this.#ending.resolve({ waits })
+    this.#ending.resolve(this.#isAbandoned ? 'abandoned' : { waits })
     this.#abort(new QuorateError('cancelled', 'the job sleeps, and its handler will run again'))
   }
 
@@ -235,6 +239,9 @@ export class Run implements StepHost {
     // The server may still know the lock, but a handler whose signal has aborted may have returned without doing its work.
     if (this.#isLost) return undefined
     if ('error' in ending) return this.#afterError(ending.error, ending.step, job)
+    // The handler has caught the failure of its commit, and the job must not finish without those keys.
+    if (this.#clusterError !== undefined && !isQuorateError(this.#clusterError, 'conflict'))
+      return this.#failure(this.#clusterError, { keepsAttempt: true })
     try {
       return this.#finish(ending.result)
     } catch (error) {
@@ -311,7 +318,8 @@ export class Run implements StepHost {
   requireLock(): void {
     if (this.#isCommitted)
       throw new QuorateError('cancelled', `nothing was changed, because job ${this.message.id} is finished`)
-    if (this.#isOver || this.#isLost)
+    // A handler that takes the stop of its worker for a failure must not record a compensation.
+    if (this.#isOver || this.#isLost || this.#isAbandoned)
       throw new QuorateError(
         'job-lock-lost',
         `nothing was changed, because this run of job ${this.message.id} is over`,

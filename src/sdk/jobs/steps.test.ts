@@ -1,5 +1,6 @@
 // Steps, sleeps and events, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { forever, names, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { JobWorker, RunningJob, TransactionKeys, WorkOptions } from './index.ts'
@@ -428,6 +429,43 @@ story('a handler does not catch the failures of the cluster, which use up no att
     await s.untilState(id, 'finished')
   }
   assert.deepEqual([caught, reported], [[], Object.keys(calls)])
+})
+
+story('a job does not finish without its keys if its handler catches a failure of the cluster', async (s) => {
+  const program = s.program('w')
+  let runCount = 0
+  const handler: Handler = (job) =>
+    job
+      .commit(async (keys) => {
+        keys.putJson('billed', ++runCount)
+        if (runCount === 1) program.line.refusal = new QuorateError('disk-full', 'says the test')
+      })
+      .catch(() => {
+        program.line.refusal = undefined
+      })
+  await s.complete(Promise.all([s.adder.jobs.add('', { id: 'a' }), program.jobs.work(handler, quiet)]))
+  await s.untilState('a', 'finished')
+  assert.equal(await s.complete(s.adder.keys.getJson('billed')), 2)
+})
+
+story('a step that the stop of its worker aborts runs again, and is not compensated', async (s) => {
+  const ran: string[] = []
+  const handler: Handler = async (job) => {
+    try {
+      return await job.step('charge', async () => {
+        if (ran.push('charge') > 1) return 'paid'
+        await once(job.signal, 'abort')
+        throw job.signal.reason
+      })
+    } catch {
+      return await job.step('refund', () => ran.push('refund'))
+    }
+  }
+  const old = await begin(s, handler)
+  await s.cluster.until(() => ran.length > 0, 'the charge begins')
+  await s.complete(old.stop({ timeoutMs: 100 }))
+  await deploy(s, handler)
+  assert.deepEqual([await resultOf(s), ran], ['paid', ['charge', 'charge']])
 })
 
 story('any event wakes a job that sleeps in a wait which a deploy has renamed', async (s) => {

@@ -30,6 +30,8 @@ const insideStep = new AsyncLocalStorage<Steps>()
 export interface StepHost {
   readonly queue: Queue
   readonly message: JobRun
+  /** Whether the worker has given up the run, because it stops. */
+  readonly isAbandoned: boolean
   /** Throws if the run is over, or its job is. */
   requireLock(): void
   /** Runs `work` as a transaction that also has the operation for its result. */
@@ -154,7 +156,7 @@ export class Steps {
   }
 
   #suspend(waits: readonly JobWait[]): void {
-    if (this.#failed.length > 0) this.#recordFailures()
+    if (this.#failed.length > 0 && !this.#host.isAbandoned) this.#recordFailures()
     // A job that slept without these records would take another path afterwards.
     else if (this.#recordingFailures === undefined) this.#host.suspend(waits)
     else

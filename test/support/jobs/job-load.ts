@@ -1,6 +1,8 @@
 // What programs do with jobs under faults. They note all of it for `checkJobs`.
+
 import { sleep } from '../../../src/base/io/index.ts'
 import { isQuorateError, type SeededRandom } from '../../../src/base/util/index.ts'
+import { isOfCluster } from '../../../src/sdk/jobs/failures.ts'
 import {
   type JobClient,
   type JobWorker,
@@ -244,9 +246,8 @@ async function patiently(job: RunningJob<Plan>, work: Promise<void>): Promise<vo
   }
 }
 
-/** An error that no handler has planned ends the run. */
+/** An error ends the run, unless a handler has planned it or a fault of the cluster has interrupted a step. */
 function rethrowBugs(error: unknown, job: unknown): void {
-  const isExpected =
-    job === undefined || isQuorateError(error, 'timeout') || (error as Error).message === 'planned'
+  const isExpected = job === undefined || isOfCluster(error) || (error as Error).message === 'planned'
   if (!isExpected) void Promise.reject(error)
 }
