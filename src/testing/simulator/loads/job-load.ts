@@ -202,7 +202,10 @@ export class JobLoad {
     }
     if (
       !isDone('charge') &&
-      !(await this.#commit({ kind: 'step', step: { run, name: 'charge', value: '1', isFailed: false } }, `${id} step`))
+      !(await this.#commit(
+        { kind: 'step', step: { run, name: 'charge', value: '1', isFailed: false } },
+        `${id} step`,
+      ))
     )
       return false
     if (!isDone('nap')) {
