@@ -69,11 +69,8 @@ export class EtcdWriter {
   *write(nextChunk: () => Uint8Array | undefined): Generator<void, Uint8Array, void> {
     const items = new StateItemReader()
     const leases: Lease[] = []
-    /** Leases that changed during the snapshot come after the changes. All others are sorted by id. */
-    const lateLeases: Lease[] = []
     const access: CatalogEntry[] = []
     let head: Head | undefined
-    let hasChanges = false
     const jobChunks = new JobChunkWriter()
     const keys = this.#file.beginBucket(utf8Encode(bucketNames.keys))
     for (let chunk = nextChunk(); chunk !== undefined; chunk = nextChunk()) {
@@ -81,8 +78,7 @@ export class EtcdWriter {
         if (item.kind === 'change') {
           const { revision, sub, record } = item
           keys.put(encodeRevision(revision, sub, !record.isPut), encodeChange(item))
-          hasChanges = true
-        } else if (item.kind === 'lease') (hasChanges ? lateLeases : leases).push(item.lease)
+        } else if (item.kind === 'lease') leases.push(item.lease)
         else if (item.kind === 'job') this.#writeJobs(jobChunks.add(item))
         else if (item.kind === 'head') head = item.head
         else if (item.kind === 'catalog' && isAccessEntry(item.entry)) access.push(item.entry)
@@ -94,7 +90,7 @@ export class EtcdWriter {
     keys.end()
     this.#writeJobs(jobChunks.take())
     this.#jobs?.end()
-    yield* this.#writeLeases(leases, lateLeases)
+    yield* this.#writeLeases(leases)
     this.#writeBucket(bucketNames.meta, this.#meta(head))
     const { members } = this.#cluster
     const memberPairs = members.map((member) => pair(member.id.toString(16), utf8Encode(memberText(member))))
@@ -112,19 +108,14 @@ export class EtcdWriter {
     this.#jobs.put(encodeNumber(this.#jobChunkCount++), chunk)
   }
 
-  *#writeLeases(leases: readonly Lease[], late: Lease[]): Generator<void, void, void> {
-    late.sort((left, right) => compareIds(right.id, left.id))
+  *#writeLeases(leases: Lease[]): Generator<void, void, void> {
+    // Only the leases that have changed during the snapshot are out of order, so the sort takes about one pass.
+    leases.sort((left, right) => compareIds(left.id, right.id))
     const bucket = this.#file.beginBucket(utf8Encode(bucketNames.leases))
-    const put = (lease: Lease): void => bucket.put(encodeId(lease.id), encodeLeaseMessage(lease))
     for (const [count, lease] of leases.entries()) {
-      for (let next = late.at(-1); next !== undefined && next.id < lease.id; next = late.at(-1)) {
-        put(next)
-        late.pop()
-      }
-      put(lease)
+      bucket.put(encodeId(lease.id), encodeLeaseMessage(lease))
       if (count % leasesPerStep === 0) yield
     }
-    for (const lease of late.reverse()) put(lease)
     bucket.end()
   }
 
