@@ -34,6 +34,7 @@ export const deliberateChanges: readonly DeliberateChange[] = [
     reason: 'A job that is not due has the state delayed, and one that waits in a step is sleeping.',
     edits: [
       ['src/kafka/jobs/contract.ts', "{ state: 'waiting' |", "{ state: 'waiting' | 'delayed' | 'sleeping' |"],
+      ['README.md', '{"item":"pen"} waiting', '{"item":"pen"} delayed'],
     ],
   },
   {

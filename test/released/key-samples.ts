@@ -1,5 +1,6 @@
 // Keys with their history and leases, and users.
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import { eventually } from '../processes/harness.ts'
 import { allKeys, bytes, messagesOf, numberOf, revisionOf } from '../support/keys.ts'
 import { withClient } from './library.ts'
@@ -8,6 +9,8 @@ import type { Sample, Server } from './sample.ts'
 const lease = { ID: 7n, TTL: 3_600 }
 const compactedRevision = 20
 const roundCount = 150
+/** A week and an hour. No sample grants such a lease. */
+const migrationLeaseSeconds = 608_400
 
 export const keys: Sample = {
   async write({ node }) {
@@ -42,13 +45,24 @@ export const keys: Sample = {
       if ((await node.call('range', range)).text?.includes('compacted')) break
       history.push((await node.must('range', range)).kvs)
     }
+    // The migration of job queues adds revisions that change only their keys.
+    while (
+      history.length > 1 &&
+      isDeepStrictEqual(outsideQueues(history.at(-1)), outsideQueues(history.at(-2)))
+    )
+      history.pop()
     assert.ok(history.length > roundCount - compactedRevision)
     const compacted = await node.call('range', { ...allKeys, revision: compactedRevision - 1 })
     const { grantedTTL, keys } = await node.must('leaseTimeToLive', { ID: lease.ID, keys: true })
     assert.equal(numberOf(grantedTTL), lease.TTL)
     const { leases } = await node.must('leaseLeases', {})
     // The list has no promised order.
-    const leaseIds = new Set(messagesOf(leases).map(({ ID }) => ID))
+    const leaseIds = new Set<unknown>()
+    for (const { ID } of messagesOf(leases)) {
+      const { grantedTTL: seconds } = await node.must('leaseTimeToLive', { ID })
+      // The migration of job queues grants leases for the keys that stop old workers.
+      if (numberOf(seconds) !== migrationLeaseSeconds) leaseIds.add(ID)
+    }
     return { history, compacted: compacted.text, keys, leaseIds }
   },
 
@@ -57,6 +71,10 @@ export const keys: Sample = {
     assert.equal(revisionOf(await node.must('leaseRevoke', { ID: lease.ID })), before + 1)
     assert.deepEqual(messagesOf((await node.must('range', { key: bytes('leased') })).kvs), [])
   },
+}
+
+function outsideQueues(pairs: unknown): unknown[] {
+  return messagesOf(pairs).filter(({ key }) => !Buffer.from(key as Uint8Array).includes('.jobs/'))
 }
 
 /** A key with a TTL, and another one with a time just after the grant of its lease. */
