@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { eventually } from '../processes/harness.ts'
 import { allKeys, bytes, messagesOf, numberOf, revisionOf } from '../support/keys.ts'
+import type { Message, Value } from '../support/protobuf.ts'
 import { withClient } from './library.ts'
 import type { Sample, Server } from './sample.ts'
 
@@ -73,7 +74,7 @@ export const keys: Sample = {
   },
 }
 
-function outsideQueues(pairs: unknown): unknown[] {
+function outsideQueues(pairs: Value | undefined): Message[] {
   return messagesOf(pairs).filter(({ key }) => !Buffer.from(key as Uint8Array).includes('.jobs/'))
 }
 
