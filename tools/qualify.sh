@@ -15,7 +15,7 @@ kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports   1800  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
 released         apart   3600  the data and stopped clusters of each older release with this build, and the refusal of their nodes
-upgrades         apart   3600  rolling upgrades from the previous release; its stopped cluster, job programs and saved queues
+upgrades         apart   3600  rolling upgrades from the previous release, and the slow tests of its data and programs
 slow-processes   apart   5400  slow tests of real processes
 slow-servers     apart   3600  slow tests of the servers, the command line and the tools, with real sockets and clocks
 kernel           apart   1800  real kernel: kills, errors, power cuts, flipped bits
@@ -71,7 +71,7 @@ stage_attacks() { npm test -- test/hostile/; }
 stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
 stage_upgrades() {
   npm test -- --jobs 1 test/processes/upgrade
-  TEST_RELEASES=newest npm test -- --jobs 1 test/released/{cluster,job-programs,queue-restore}.test
+  TEST_RELEASES=newest npm test -- --jobs 1 test/released/{cluster,job-programs,queue-restore,redis-rules,shard-split}.test
 }
 stage_released() { TEST_RELEASES=older npm test -- --jobs 1 $(grep -l chosenReleases test/released/*.test.ts); }
 stage_package() { node tools/run-tests.ts test/package/; }
