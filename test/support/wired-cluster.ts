@@ -1,8 +1,10 @@
 // Whole nodes with real flags on simulated machines, for tests that tell one story in virtual time.
+
 import assert from 'node:assert/strict'
 import type { LogFields, NodeBudget, Time } from '../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
-import { handleLeaseRpc } from '../../src/etcd/server/lease-rpc.ts'
+import { Registry } from '../../src/cluster/rpc/index.ts'
+import { serveLeases } from '../../src/etcd/server/lease-rpc.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { configFromFlags, parseFlags, type ServerConfig } from '../../src/server/main/index.ts'
@@ -140,7 +142,9 @@ export class WiredCluster {
     node.wired = wired
     // These nodes have no etcd services, whose followers ask the leader about leases.
     const leases = { group: wired.node.group, core: wired.core, time: world.time }
-    wired.node.group.setRpcHandler((request) => handleLeaseRpc(leases, request, { timeoutMs: replyMsMax }))
+    const registry = new Registry()
+    serveLeases(registry, leases, { timeoutMs: replyMsMax })
+    wired.node.group.setRpcHandler((request) => registry.dispatch(request))
     await wired.ready()
     await wired.serve()
   }

@@ -1,16 +1,10 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
-import { ByteReader, ByteWriter, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { AccessControl } from '../auth/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { binaryCodec, callNode, type Method, type NodeRpc, rpcKinds, serve } from '../rpc/index.ts'
 
-/**
- * One node asks another for its change count, or tells it that access control is on.
- *
- * request  := u53 count | u8 purpose
- * response := u53 count
- */
 const purposes = {
   /** The receiver responds with its count. If that is below the sender's, it catches up first. */
   ask: 0,
@@ -19,6 +13,24 @@ const purposes = {
   /** Tells the receiver that access control is on at this count. It responds at once. */
   notice: 2,
 } as const
+
+/** One node asks another for its change count, or tells it that access control is on. */
+const exchangeCount: Method<'node', { readonly count: number; readonly purpose: number }, number> = {
+  kind: rpcKinds.accessCount,
+  target: 'node',
+  idempotency: 'safe',
+  request: binaryCodec(
+    (writer, { count, purpose }) => {
+      writer.u53(count)
+      writer.u8(purpose)
+    },
+    (reader) => ({ count: reader.u53(), purpose: reader.u8() }),
+  ),
+  response: binaryCodec(
+    (writer, count) => writer.u53(count),
+    (reader) => reader.u53(),
+  ),
+}
 
 export interface LeaseOptions {
   readonly self: NodeId
@@ -88,26 +100,18 @@ export function falseIfExpected(error: unknown): false {
   return false
 }
 
-async function call({ rpc }: LeaseOptions, id: NodeId, count: number, purpose: number): Promise<number> {
-  const writer = new ByteWriter()
-  writer.u53(count)
-  writer.u8(purpose)
+function call({ rpc }: LeaseOptions, id: NodeId, count: number, purpose: number): Promise<number> {
   const timeoutMs = purpose === purposes.notice ? noticeMsMax : askMsMax
-  const response = await rpc.call(id, requestOf(rpcKinds.accessCount, writer.view()), { timeoutMs })
-  return new ByteReader(response).u53()
+  return callNode(rpc, id, exchangeCount, { count, purpose }, timeoutMs)
 }
 
 export function serveCount(options: LeaseOptions): void {
   const { rpc, users, catalog, time } = options
-  rpc.handle(rpcKinds.accessCount, async (request) => {
-    const reader = new ByteReader(request.subarray(rpcHeaderBytes))
-    const [count, purpose] = [reader.u53(), reader.u8()]
+  serve(rpc, exchangeCount, async ({ count, purpose }) => {
     if (purpose === purposes.notice) users.noteEnabled(count)
     else if (users.changeCount < count) await catalog.confirm(askMsMax)
     if (purpose === purposes.askDurable) await until(time, () => options.isDurable())
-    const writer = new ByteWriter()
-    writer.u53(users.changeCount)
-    return writer.view()
+    return users.changeCount
   })
 }
 

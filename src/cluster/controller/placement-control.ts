@@ -1,14 +1,5 @@
 import { type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
-import {
-  ByteReader,
-  ByteWriter,
-  formatId,
-  isQuorateError,
-  type NodeId,
-  noNode,
-  QuorateError,
-  utf8Encode,
-} from '../../base/util/index.ts'
+import { formatId, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { type Catalog, idsOf, objectOf } from '../catalog/index.ts'
 import type { Cluster } from '../nodes/index.ts'
@@ -20,7 +11,16 @@ import {
   quietMsMax,
   type WantedGroups,
 } from '../planner/index.ts'
-import { requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import {
+  binaryCodec,
+  callNode,
+  callWithRetries,
+  encodeJson,
+  type Method,
+  type Route,
+  rpcKinds,
+  serve,
+} from '../rpc/index.ts'
 import { Controller } from './controller.ts'
 import { abandon, cancelMove, configure, prepareRemoval, refusal, setDraining } from './operations.ts'
 import {
@@ -63,6 +63,35 @@ type Request =
   | { readonly kind: 'remove' | 'abandon'; readonly id: string }
   | { readonly kind: 'cancel'; readonly group: number }
 
+/** A controller, and the term in which it leads group 0. */
+interface Asker {
+  readonly id: NodeId
+  readonly term: number
+}
+
+/** The controller asks a node for its report. A lost request is not repeated, because the next round asks again. */
+const reportReplicas: Method<'node', Asker, NodeReport> = {
+  kind: rpcKinds.replicaReport,
+  target: 'node',
+  idempotency: 'once',
+  request: binaryCodec(
+    (writer, { id, term }) => {
+      writer.u64(id)
+      writer.varint(term)
+    },
+    (reader) => ({ id: reader.u64(), term: reader.varint() }),
+  ),
+  response: { encode: encodeReport, decode: decodeReport },
+}
+
+const askController: Method<'controller', Request, object> = {
+  kind: rpcKinds.controller,
+  target: 'controller',
+  idempotency: 'idempotent',
+  request: { encode: encodeJson, decode: (bytes) => objectOf(bytes) as Request },
+  response: { encode: encodeJson, decode: objectOf },
+}
+
 const roundMs = 1_000
 const reportTimeoutMs = 3_000
 /** The timeout of a request to the controller. A new controller needs up to five seconds to know which nodes are silent. */
@@ -70,15 +99,6 @@ const callTimeoutMs = 10_000
 const viewTimeoutMs = 1_500
 const retryMs = 100
 const flagsRetryMs = 2_000
-const retriedCodes = [
-  'not-leader',
-  'no-leader',
-  'leader-changed',
-  'timeout',
-  'stopped',
-  'overloaded',
-  'outcome-unknown',
-] as const
 
 /**
  * The part of placement that runs on every node. It sends reports, passes requests to the controller, and runs the controller
@@ -89,7 +109,7 @@ export class PlacementControl {
   readonly #stopListening: () => void
   #own: { readonly term: number; readonly controller: Controller } | undefined
   /** The last node that asked for a report, with its term. */
-  #asker: { readonly id: NodeId; readonly term: number } = { id: noNode, term: 0 }
+  #asker: Asker = { id: noNode, term: 0 }
   #ticker: Timer | undefined
   #flagsTimer: Timer | undefined
   #flags: 'waiting' | 'due' | 'sent' = 'waiting'
@@ -97,12 +117,8 @@ export class PlacementControl {
 
   constructor(options: PlacementControlOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.replicaReport, (request) =>
-      this.#report(new ByteReader(request, rpcHeaderBytes)),
-    )
-    options.rpc.handle(rpcKinds.controller, async (request) =>
-      utf8Encode(JSON.stringify(await this.#serve(objectOf(request.subarray(rpcHeaderBytes)) as Request))),
-    )
+    serve(options.rpc, reportReplicas, (asker) => this.#report(asker))
+    serve(options.rpc, askController, (request) => this.#serve(request))
     options.replicas.isAbandoned = (id) => this.#controller()?.abandoned.has(id) === true
     this.#stopListening = options.placements.onChange(() => this.#follow())
     this.#follow()
@@ -270,12 +286,8 @@ export class PlacementControl {
     const { term, nodeId } = node.group
     if (!this.#leads() || !placements.isActive) this.#own = undefined
     else if (this.#own?.term !== term) {
-      const writer = new ByteWriter()
-      writer.u64(nodeId)
-      writer.varint(term)
-      const request = requestOf(rpcKinds.replicaReport, writer.view())
-      const askForReport = async (id: NodeId): Promise<NodeReport> =>
-        decodeReport(await rpc.call(id, request, { timeoutMs: reportTimeoutMs, isSentOnce: true }))
+      const askForReport = (id: NodeId): Promise<NodeReport> =>
+        callNode(rpc, id, reportReplicas, { id: nodeId, term }, reportTimeoutMs)
       this.#own = { term, controller: new Controller({ ...this.#options, askForReport }) }
     }
     return this.#own?.controller
@@ -285,13 +297,9 @@ export class PlacementControl {
     return !this.#isStopped && !this.#options.isDataMember && this.#options.node.group.isSettledLeader
   }
 
-  /**
-   * Responds to the controller's request for a report, `u64 controller | varint term`. A node that does not serve yet refuses,
-   * and so counts as silent.
-   */
-  async #report(request: ByteReader): Promise<Uint8Array> {
+  /** Returns the report for the controller. A node that does not serve yet refuses, and so counts as silent. */
+  async #report(asker: Asker): Promise<NodeReport> {
     const { replicas, spareSpace } = this.#options
-    const asker = { id: request.u64(), term: request.varint() }
     // A removed controller is replaced whatever its term, because after a forced new cluster the terms may be lower.
     if (asker.term >= this.#asker.term || this.#options.nodes.get(this.#asker.id) === undefined)
       this.#asker = asker
@@ -319,26 +327,29 @@ export class PlacementControl {
         led: group.isSettledLeader ? led : undefined,
       }
     })
-    return encodeReport({ ...space, hasKafkaListener, replicas: reports })
+    return { ...space, hasKafkaListener, replicas: reports }
   }
 
-  /** Sends a request until a controller responds. Every request is safe to repeat. */
+  /** Resolves with the response of the controller. Errors: those of `#serve`, `outcome-unknown`. */
   async #ask(request: Request, timeoutMs = callTimeoutMs): Promise<Readonly<Record<string, unknown>>> {
     const { rpc, time, node, isDataMember } = this.#options
-    const bytes = requestOf(rpcKinds.controller, utf8Encode(JSON.stringify(request)))
-    const endMs = time.monotonicMs() + timeoutMs
-    for (let leftMs = timeoutMs; leftMs > 0 && !this.#isStopped; leftMs = endMs - time.monotonicMs()) {
-      try {
-        const to = isDataMember ? this.#asker.id : node.group.leader
-        return objectOf(
-          await rpc.call(to, bytes, { timeoutMs: Math.min(leftMs, callTimeoutMs / 2), isSentOnce: true }),
-        )
-      } catch (error) {
-        if (!isQuorateError(error, ...retriedCodes)) throw error
-      }
-      await sleep(time, retryMs)
+    const route: Route<'controller'> = {
+      target: 'controller',
+      name: 'the leader of the voters',
+      time,
+      retryMs,
+      attemptMs: callTimeoutMs / 2,
+      send: (bytes, options) =>
+        rpc.call(isDataMember ? this.#asker.id : node.group.leader, bytes, { ...options, isSentOnce: true }),
+      isStopped: () => this.#isStopped,
     }
-    throw new QuorateError('outcome-unknown', 'the leader of the voters did not respond in time')
+    try {
+      return { ...(await callWithRetries(route, askController, request, { timeoutMs })) }
+    } catch (error) {
+      // A request can take several commits, so a controller that refuses it may have done a part.
+      if (!isQuorateError(error, 'leader-wait-timeout', 'overloaded', 'stopped')) throw error
+      throw new QuorateError('outcome-unknown', error.message)
+    }
   }
 
   async #serve(request: Request): Promise<object> {

@@ -1,16 +1,7 @@
 import { type BackoffPolicy, backoffMs, type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { requestOf, rpcKinds } from '../rpc/index.ts'
 import type { CoreCalls } from './core-calls.ts'
-import {
-  decodeReceipt,
-  decodeUpdate,
-  encodeRequest,
-  type FeedRequest,
-  pollWaitMs,
-  type Stamp,
-  type Update,
-} from './messages.ts'
+import { confirmCatalog, pollFeed, pollWaitMs, type Stamp, type Update } from './messages.ts'
 
 /** The copy that a client keeps up to date. */
 export interface FeedTarget {
@@ -69,12 +60,12 @@ export class FeedClient {
     for (const waiter of this.#waiters) waiter.end(stoppedError())
   }
 
-  /** Resolves when the target has every change that was committed before the call. Errors: those of `CoreCalls.read`. */
+  /** Resolves when the target has every change that was committed before the call. Errors: those of `CoreCalls.call`. */
   async confirm(timeoutMs: number): Promise<void> {
     const { core, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
-    const response = await core.read((limitMs) => bytesOf({ kind: 'confirm', timeoutMs: limitMs }), timeoutMs)
-    await this.reach(decodeReceipt(response).stamp, endMs)
+    const { stamp } = await core.call(confirmCatalog, undefined, { timeoutMs })
+    await this.reach(stamp, endMs)
   }
 
   /**
@@ -108,10 +99,10 @@ export class FeedClient {
     let timeoutCount = 0
     while (!this.#isStopped) {
       const { stamp, members = emptyBytes } = target.known()
-      const request = bytesOf({ kind: 'poll', stamp, membersChecksum: crc32c(members) })
-      let response: Uint8Array
+      const poll = { stamp, membersChecksum: crc32c(members) }
+      let update: Update
       try {
-        response = await core.once(request, backoffMs(pollTimeouts, timeoutCount))
+        update = await core.once(pollFeed, poll, backoffMs(pollTimeouts, timeoutCount))
         timeoutCount = 0
       } catch (error) {
         if (!isQuorateError(error)) throw error
@@ -122,14 +113,10 @@ export class FeedClient {
         continue
       }
       if (this.#isStopped) return
-      await target.accept(decodeUpdate(response))
+      await target.accept(update)
       for (const waiter of this.#waiters) if (target.hasReached(waiter.stamp)) waiter.end()
     }
   }
-}
-
-export function bytesOf(request: FeedRequest): Uint8Array {
-  return requestOf(rpcKinds.feed, encodeRequest(request))
 }
 
 function stoppedError(): QuorateError {

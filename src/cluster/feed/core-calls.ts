@@ -1,9 +1,15 @@
-import { backoffMs, sleep, type Time, type Timer } from '../../base/io/index.ts'
-import type { WriteGuard } from '../../base/outages/index.ts'
+import { sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { type ErrorCode, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
-import type { QuorateNode } from '../../replication/groups/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../rpc/index.ts'
-import { encodeRequest } from './messages.ts'
+import type { QuorateNode, RpcOptions } from '../../replication/groups/index.ts'
+import {
+  callOnce,
+  callWithRetries,
+  type Method,
+  type NodeRpc,
+  type RetryOptions,
+  type Route,
+} from '../rpc/index.ts'
+import { confirmCatalog } from './messages.ts'
 
 interface CoreCallsOptions {
   readonly time: Time
@@ -20,20 +26,22 @@ const firstReadMsMax = 1_500
 /** After this time without a response, all known members of group 0 may have been replaced. */
 const lostMs = 5_000
 const seekMs = 1_000
-/** After these, the call had no effect, and another core node may serve it. */
-const notDoneCodes: readonly ErrorCode[] = [
+/** After these errors, the next attempt goes to another core node. */
+const skipCodes: readonly ErrorCode[] = [
   'no-leader',
   'leader-wait-timeout',
   'stopped',
   'unimplemented',
   'disk-full',
+  'timeout',
+  'connection-lost',
 ]
-const lostCodes: readonly ErrorCode[] = ['timeout', 'connection-lost']
 
 /** Calls from a node outside the core to any core node. They go to the same one until that fails. */
 export class CoreCalls {
   readonly #options: CoreCallsOptions
   readonly #pending = new Set<{ readonly to: NodeId; reject(error: QuorateError): void }>()
+  readonly #route: Route<'voter'>
   #watcher: Timer | undefined
   #turn: number
   #last: NodeId = noNode
@@ -42,6 +50,20 @@ export class CoreCalls {
 
   constructor(options: CoreCallsOptions) {
     this.#options = options
+    this.#route = {
+      target: 'voter',
+      name: 'the core of the cluster',
+      time: options.time,
+      retryMs,
+      attemptMs: firstReadMsMax,
+      send: (request, sendOptions) =>
+        this.#sendToCurrent(request, sendOptions).catch((error: unknown) => {
+          // While this node runs, `stopped` is the refusal of a core node that is shutting down.
+          if (this.#isStopped || !isQuorateError(error, 'stopped')) throw error
+          throw new QuorateError('no-leader', error.message)
+        }),
+      isStopped: () => this.#isStopped,
+    }
     this.#turn = options.seed
     this.#respondedMs = options.time.monotonicMs()
     void this.#seekWhileLost()
@@ -61,32 +83,56 @@ export class CoreCalls {
     this.#isStopped = true
   }
 
-  /**
-   * One attempt at the current core node. After a failure, the next attempt goes to another one.
-   * Errors: those of the handler; `no-leader` and `stopped` if nothing was sent; `timeout`, `connection-lost`.
-   */
-  async once(request: Uint8Array, timeoutMs: number, isPerishable = false): Promise<Uint8Array> {
+  /** Tries the core nodes in turn. Errors: those of `callWithRetries`. */
+  call<Request, Response>(
+    method: Method<'voter', Request, Response>,
+    request: NoInfer<Request>,
+    options: RetryOptions,
+  ): Promise<Response> {
+    return callWithRetries(this.#route, method, request, options)
+  }
+
+  /** Makes one attempt at the current core node. After a failure, the next one goes to another. Errors: those of `at`. */
+  once<Request, Response>(
+    method: Method<'voter', Request, Response>,
+    request: NoInfer<Request>,
+    timeoutMs: number,
+  ): Promise<Response> {
+    return callOnce((bytes, options) => this.#sendToCurrent(bytes, options), method, request, timeoutMs)
+  }
+
+  /** Makes one attempt at the core node `to`. Errors: those of `callNode`, `connection-lost`. */
+  at<Request, Response>(
+    to: NodeId,
+    method: Method<'voter', Request, Response>,
+    request: NoInfer<Request>,
+    timeoutMs: number,
+  ): Promise<Response> {
+    return callOnce((bytes, options) => this.#send(to, bytes, options), method, request, timeoutMs)
+  }
+
+  async #sendToCurrent(request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     const to = this.current()
     this.#last = to
     try {
-      const response = await this.at(to, request, timeoutMs, isPerishable)
+      const response = await this.#send(to, request, options)
       this.#respondedMs = this.#options.time.monotonicMs()
       return response
     } catch (error) {
-      if (isQuorateError(error, ...notDoneCodes, ...lostCodes)) this.skip(to)
+      if (isQuorateError(error, ...skipCodes)) this.skip(to)
       throw error
     }
   }
 
-  /** A call that is sent once, and fails with `connection-lost` when its response can no longer be expected. */
-  at(to: NodeId, request: Uint8Array, timeoutMs: number, isPerishable = false): Promise<Uint8Array> {
+  /** Sends a request once, and fails with `connection-lost` when its response can no longer be expected. */
+  #send(to: NodeId, request: Uint8Array, options: RpcOptions): Promise<Uint8Array> {
     const { rpc, time } = this.#options
     return new Promise((resolve, reject) => {
       const pending = { to, reject }
       this.#pending.add(pending)
       this.#watcher ??= time.startTimer(watchMs, () => this.#watch())
       rpc
-        .call(to, request, { timeoutMs, isSentOnce: true, isPerishable })
+        .call(to, request, { ...options, isSentOnce: true })
         .then(resolve, reject)
         .finally(() => this.#pending.delete(pending))
     })
@@ -104,69 +150,6 @@ export class CoreCalls {
     this.#watcher = this.#pending.size === 0 ? undefined : time.startTimer(watchMs, () => this.#watch())
   }
 
-  /** Tries the core nodes in turn with a request that may run twice. Errors: those of the handler, `timeout`, `stopped`. */
-  async read(requestFor: (timeoutMs: number) => Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    let timeoutCount = 0
-    const attempt = (leftMs: number): Promise<Uint8Array> => {
-      const limitMs = backoffMs({ firstMs: firstReadMsMax, maxMs: leftMs }, timeoutCount)
-      return this.once(requestFor(limitMs), limitMs).catch((error: unknown) => {
-        if (isQuorateError(error, 'timeout')) timeoutCount++
-        throw error
-      })
-    }
-    return await this.#retry(
-      attempt,
-      timeoutMs,
-      [...notDoneCodes, ...lostCodes, 'outcome-unknown', 'overloaded'],
-      'timeout',
-    )
-  }
-
-  /**
-   * Like `read`, for a request that must not run twice.
-   * Errors: those of the handler; `leader-wait-timeout` and `stopped` if it did not run; `outcome-unknown`.
-   */
-  async write(
-    requestFor: (timeoutMs: number) => Uint8Array,
-    timeoutMs: number,
-    guard?: WriteGuard,
-  ): Promise<Uint8Array> {
-    const attempt = async (leftMs: number): Promise<Uint8Array> => {
-      try {
-        return await this.once(requestFor(leftMs), leftMs, true)
-      } catch (error) {
-        guard?.delay()
-        if (!isQuorateError(error, ...lostCodes) && !(this.#isStopped && isQuorateError(error, 'stopped')))
-          throw error
-        throw new QuorateError('outcome-unknown', `the core of the cluster did not respond: ${error.message}`)
-      }
-    }
-    return await this.#retry(attempt, timeoutMs, notDoneCodes, 'leader-wait-timeout', guard)
-  }
-
-  async #retry(
-    attempt: (leftMs: number) => Promise<Uint8Array>,
-    timeoutMs: number,
-    retried: readonly ErrorCode[],
-    timeoutCode: ErrorCode,
-    guard?: WriteGuard,
-  ): Promise<Uint8Array> {
-    const { time } = this.#options
-    const endMs = time.monotonicMs() + timeoutMs
-    while (!this.#isStopped) {
-      if (guard !== undefined) await guard.admit()
-      try {
-        return await attempt(Math.max(1, endMs - time.monotonicMs()))
-      } catch (error) {
-        if (!isQuorateError(error, ...retried)) throw error
-        if (time.monotonicMs() + retryMs >= endMs)
-          throw new QuorateError(timeoutCode, `the core of the cluster is not available: ${error.message}`)
-      }
-      await sleep(time, retryMs)
-    }
-    throw new QuorateError('stopped', 'this node has stopped')
-  }
-
   /** The core node that gets the next call. Error `no-leader`: none is connected. */
   current(): NodeId {
     const known = this.#known()
@@ -181,14 +164,9 @@ export class CoreCalls {
     return this.#members().filter((id) => this.#options.node.unreachableMs(id) === 0)
   }
 
-  /** Resolves when this core node has completed a linearizable read. Errors: those of `at`. */
-  async confirmAt(id: NodeId, timeoutMs: number): Promise<void> {
-    await this.at(id, requestOf(rpcKinds.feed, encodeRequest({ kind: 'confirm', timeoutMs })), timeoutMs)
-  }
-
   /** Whether one of these core nodes completes a linearizable read in time. */
   isCurrent(ids: readonly NodeId[], timeoutMs: number): Promise<boolean> {
-    return Promise.any(ids.map((id) => this.confirmAt(id, timeoutMs))).then(
+    return Promise.any(ids.map((id) => this.at(id, confirmCatalog, undefined, timeoutMs))).then(
       () => true,
       () => false,
     )

@@ -1,11 +1,18 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { Catalog, type CatalogChange, type CommitOptions } from '../catalog/index.ts'
-import { bytesOf, FeedClient } from './client.ts'
+import { FeedClient } from './client.ts'
 import type { CatalogCopy } from './copy.ts'
 import type { CoreCalls } from './core-calls.ts'
 import { forgottenOf, recoveryEntryName } from './lineage.ts'
-import { decodeReceipt, hasReached, isBefore, membersEntryName, type Update } from './messages.ts'
+import {
+  commitToCatalog,
+  hasReached,
+  isBefore,
+  membersEntryName,
+  reportAhead,
+  type Update,
+} from './messages.ts'
 
 interface FeedFollowerOptions {
   readonly time: Time
@@ -96,11 +103,9 @@ export class FeedFollower {
     const { core, time, logger, name } = this.#options
     const cause = `they lack ${forgotten}, which data node ${name} has seen`
     logger.log('error', 'voters-went-back', { cause })
-    await core
-      .once(bytesOf({ kind: 'ahead', term: stamp.term, cause }), refusalPauseMs)
-      .catch((error: unknown) => {
-        if (!isQuorateError(error)) throw error
-      })
+    await core.once(reportAhead, { term: stamp.term, cause }, refusalPauseMs).catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+    })
     await sleep(time, refusalPauseMs)
   }
 
@@ -110,9 +115,11 @@ export class FeedFollower {
   ): Promise<number> {
     const { core, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
-    const requestFor = (limitMs: number): Uint8Array =>
-      bytesOf({ kind: 'commit', timeoutMs: limitMs, accessVersion, changes })
-    const { stamp, version } = decodeReceipt(await core.write(requestFor, timeoutMs, guard))
+    const { stamp, version } = await core.call(
+      commitToCatalog,
+      { accessVersion, changes },
+      { timeoutMs, guard },
+    )
     await this.#client.reach(stamp, endMs).catch((cause: unknown) => {
       throw new QuorateError('outcome-unknown', 'the change has not reached this node in time', { cause })
     })

@@ -7,9 +7,10 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import type { CatalogChange } from '../catalog/index.ts'
+import { binaryCodec, emptyCodec, type Method, rpcKinds } from '../rpc/index.ts'
 
 /**
- * The messages of the feed.
+ * The methods of the feed, and their messages.
  *
  * request := u8 1 (poll) | stamp | u32 checksum of the members
  *          | u8 2 (confirm) | varint timeout
@@ -62,20 +63,79 @@ export interface Receipt {
   readonly version: number
 }
 
-export type FeedRequest =
-  | { readonly kind: 'poll'; readonly stamp: Stamp; readonly membersChecksum: number }
-  | { readonly kind: 'confirm'; readonly timeoutMs: number }
-  | { readonly kind: 'ahead'; readonly term: number; readonly cause: string }
-  | {
-      readonly kind: 'commit'
-      readonly timeoutMs: number
-      readonly accessVersion: number | undefined
-      readonly changes: readonly CatalogChange[]
-    }
+export interface Poll {
+  readonly stamp: Stamp
+  readonly membersChecksum: number
+}
+
+interface Commit {
+  readonly accessVersion: number | undefined
+  readonly changes: readonly CatalogChange[]
+}
 
 /** A core node holds a poll for at most this long. */
 export const pollWaitMs = 1_000
-const requestTags = { poll: 1, confirm: 2, commit: 3, ahead: 4 } as const
+
+const receiptCodec = binaryCodec<Receipt>(
+  (writer, { stamp, version }) => {
+    writeStamp(writer, stamp)
+    writer.varint(version)
+  },
+  (reader) => ({ stamp: readStamp(reader), version: reader.varint() }),
+)
+
+/** Asks for the changes after a stamp, and waits a while if there are none. */
+export const pollFeed: Method<'voter', Poll, Update> = {
+  kind: rpcKinds.feed,
+  tag: 1,
+  target: 'voter',
+  idempotency: 'safe',
+  request: binaryCodec(
+    (writer, { stamp, membersChecksum }) => {
+      writeStamp(writer, stamp)
+      writer.u32(membersChecksum)
+    },
+    (reader) => ({ stamp: readStamp(reader), membersChecksum: reader.u32() }),
+  ),
+  response: { encode: encodeUpdate, decode: decodeUpdate },
+}
+
+/** Asks for the stamp after a linearizable read. */
+export const confirmCatalog: Method<'voter', void, Receipt> = {
+  kind: rpcKinds.feed,
+  tag: 2,
+  hasTimeout: true,
+  target: 'voter',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: receiptCodec,
+}
+
+export const commitToCatalog: Method<'voter', Commit, Receipt> = {
+  kind: rpcKinds.feed,
+  tag: 3,
+  hasTimeout: true,
+  target: 'voter',
+  idempotency: 'perishable',
+  request: binaryCodec(writeCommit, readCommit),
+  response: receiptCodec,
+}
+
+/** Tells a voter that the caller has refused its update of `term`, because the core has gone back in time. */
+export const reportAhead: Method<'voter', { readonly term: number; readonly cause: string }, void> = {
+  kind: rpcKinds.feed,
+  tag: 4,
+  target: 'voter',
+  idempotency: 'once',
+  request: binaryCodec(
+    (writer, { term, cause }) => {
+      writer.varint(term)
+      writer.sized(utf8Encode(cause))
+    },
+    (reader) => ({ term: reader.varint(), cause: readName(reader) }),
+  ),
+  response: emptyCodec,
+}
 
 export function isBefore(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index)
@@ -84,53 +144,6 @@ export function isBefore(one: LogPosition, other: LogPosition): boolean {
 /** Whether a copy has everything up to `wanted`. Most log entries leave the catalog as it is, so an equal digest is enough. */
 export function hasReached(copy: Stamp, wanted: Stamp): boolean {
   return copy.index > 0 && (copy.digest === wanted.digest || !isBefore(copy, wanted))
-}
-
-export function encodeRequest(request: FeedRequest): Uint8Array {
-  const writer = new ByteWriter()
-  writer.u8(requestTags[request.kind])
-  if (request.kind === 'poll') {
-    writeStamp(writer, request.stamp)
-    writer.u32(request.membersChecksum)
-    return writer.view()
-  }
-  if (request.kind === 'ahead') {
-    writer.varint(request.term)
-    writer.sized(utf8Encode(request.cause))
-    return writer.view()
-  }
-  writer.varint(Math.ceil(request.timeoutMs))
-  if (request.kind === 'confirm') return writer.view()
-  writeOptional(writer, request.accessVersion)
-  writer.varint(request.changes.length)
-  for (const { name, value, expected } of request.changes) {
-    writer.sized(utf8Encode(name))
-    writeValue(writer, value)
-    writeOptional(writer, expected)
-  }
-  return writer.view()
-}
-
-/** Decodes a request. Like the other decoders in this file, it throws a QuorateError for a malformed message. */
-export function decodeRequest(bytes: Uint8Array): FeedRequest {
-  const reader = new ByteReader(bytes)
-  const tag = reader.u8()
-  if (tag === requestTags.poll)
-    return { kind: 'poll', stamp: readStamp(reader), membersChecksum: reader.u32() }
-  if (tag === requestTags.confirm) return { kind: 'confirm', timeoutMs: reader.varint() }
-  if (tag === requestTags.ahead) return { kind: 'ahead', term: reader.varint(), cause: readName(reader) }
-  if (tag !== requestTags.commit)
-    throw new QuorateError('unimplemented', `a request of the feed with tag ${tag}`)
-  return {
-    kind: 'commit',
-    timeoutMs: reader.varint(),
-    accessVersion: readOptional(reader),
-    changes: readList(reader, () => ({
-      name: readName(reader),
-      value: readValue(reader),
-      expected: readOptional(reader),
-    })),
-  }
 }
 
 export function encodeUpdate({ stamp, isWhole, commits }: Update): Uint8Array {
@@ -164,16 +177,25 @@ export function decodeUpdate(bytes: Uint8Array): Update {
   }
 }
 
-export function encodeReceipt({ stamp, version }: Receipt): Uint8Array {
-  const writer = new ByteWriter(32)
-  writeStamp(writer, stamp)
-  writer.varint(version)
-  return writer.view()
+function writeCommit(writer: ByteWriter, { accessVersion, changes }: Commit): void {
+  writeOptional(writer, accessVersion)
+  writer.varint(changes.length)
+  for (const { name, value, expected } of changes) {
+    writer.sized(utf8Encode(name))
+    writeValue(writer, value)
+    writeOptional(writer, expected)
+  }
 }
 
-export function decodeReceipt(bytes: Uint8Array): Receipt {
-  const reader = new ByteReader(bytes)
-  return { stamp: readStamp(reader), version: reader.varint() }
+function readCommit(reader: ByteReader): Commit {
+  return {
+    accessVersion: readOptional(reader),
+    changes: readList(reader, () => ({
+      name: readName(reader),
+      value: readValue(reader),
+      expected: readOptional(reader),
+    })),
+  }
 }
 
 function writeStamp(writer: ByteWriter, { term, index, digest }: Stamp): void {

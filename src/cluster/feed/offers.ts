@@ -1,16 +1,38 @@
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { PeerRpc } from '../../replication/groups/index.ts'
 import type { Catalog, CatalogEntry } from '../catalog/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import {
+  binaryCodec,
+  booleanCodec,
+  callNode,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../rpc/index.ts'
 import type { CatalogCopy } from './copy.ts'
-import { decodeUpdate, encodeUpdate, type Stamp } from './messages.ts'
+import { decodeUpdate, encodeUpdate, type Stamp, type Update } from './messages.ts'
 
-/**
- * A data node shows its copy to the survivor of a forced new cluster.
- *
- * request  := u8 wants the entries
- * response := u8 has a core | update, whole or empty
- */
+interface Offer {
+  readonly hasCore: boolean
+  /** The whole copy if the request wants it, else only its stamp. */
+  readonly update: Update
+}
+
+/** A data node shows its copy to the survivor of a forced new cluster. The request says whether it wants the entries. */
+const showCopy: Method<'node', boolean, Offer> = {
+  kind: rpcKinds.catalogOffer,
+  target: 'node',
+  idempotency: 'once',
+  request: booleanCodec,
+  response: binaryCodec(
+    (writer, { hasCore, update }) => {
+      writer.u8(Number(hasCore))
+      writer.raw(encodeUpdate(update))
+    },
+    (reader) => ({ hasCore: reader.u8() === 1, update: decodeUpdate(reader.raw(reader.remaining)) }),
+  ),
+}
 
 export interface OfferedCopy {
   readonly stamp: Stamp
@@ -23,7 +45,7 @@ export interface OfferedCopy {
  * How long a data node tries to reach its core. It is long enough for an election, because the survivor may have been the leader.
  */
 const confirmMs = 3_000
-const callOptions = { timeoutMs: confirmMs + 5_000, isSentOnce: true } as const
+const responseMsMax = confirmMs + 5_000
 
 /** On a data node: serves the requests of `askForCopy`. */
 export function offerCopy(rpc: Pick<NodeRpc, 'handle'>, copy: CatalogCopy, catalog: Catalog): void {
@@ -32,14 +54,9 @@ export function offerCopy(rpc: Pick<NodeRpc, 'handle'>, copy: CatalogCopy, catal
       () => true,
       (error: unknown) => (isQuorateError(error) ? false : Promise.reject(error)),
     )
-  rpc.handle(rpcKinds.catalogOffer, async (request) => {
-    const isWhole = request[rpcHeaderBytes] === 1
+  serve(rpc, showCopy, async (isWhole) => {
     const hasCore = !isWhole && (await reachesCore())
-    const update = encodeUpdate({ stamp: copy.stamp, isWhole, commits: isWhole ? [copy.entries('')] : [] })
-    const response = new Uint8Array(1 + update.length)
-    response[0] = hasCore ? 1 : 0
-    response.set(update, 1)
-    return response
+    return { hasCore, update: { stamp: copy.stamp, isWhole, commits: isWhole ? [copy.entries('')] : [] } }
   })
 }
 
@@ -52,16 +69,16 @@ export async function askForCopy(
   id: NodeId,
   byDigest: Map<bigint, Promise<readonly CatalogEntry[] | undefined>>,
 ): Promise<OfferedCopy | undefined> {
-  const ask = (isWhole: boolean): Promise<Uint8Array | undefined> =>
-    rpc
-      .call(id, requestOf(rpcKinds.catalogOffer, Uint8Array.of(isWhole ? 1 : 0)), callOptions)
-      .catch((error: unknown) => (isQuorateError(error) ? undefined : Promise.reject(error)))
+  const ask = (isWhole: boolean): Promise<Offer | undefined> =>
+    callNode(rpc, id, showCopy, isWhole, responseMsMax).catch((error: unknown) =>
+      isQuorateError(error) ? undefined : Promise.reject(error),
+    )
   const head = await ask(false)
   if (head === undefined) return undefined
-  const { stamp } = decodeUpdate(head.subarray(1))
+  const { hasCore } = head
+  const { stamp } = head.update
   const askForEntries = async (): Promise<readonly CatalogEntry[] | undefined> => {
-    const response = await ask(true)
-    const update = response && decodeUpdate(response.subarray(1))
+    const update = (await ask(true))?.update
     if (update?.stamp.digest === stamp.digest)
       return update.commits.flat().flatMap(({ value, ...entry }) => (value ? [{ ...entry, value }] : []))
     byDigest.delete(stamp.digest)
@@ -69,6 +86,5 @@ export async function askForCopy(
   }
   if (!byDigest.has(stamp.digest)) byDigest.set(stamp.digest, askForEntries())
   const entries = await byDigest.get(stamp.digest)
-  const hasCore = head[0] === 1
   return hasCore ? { stamp, entries: [], hasCore } : entries && { stamp, entries, hasCore }
 }

@@ -1,18 +1,20 @@
 import type { Time } from '../../base/io/index.ts'
 import { WriteGuard } from '../../base/outages/index.ts'
-import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { crc32c, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
-import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { type NodeRpc, serve } from '../rpc/index.ts'
 import { EntrySet } from './entry-set.ts'
 import {
-  decodeRequest,
-  encodeReceipt,
-  encodeUpdate,
+  commitToCatalog,
+  confirmCatalog,
   type FedChange,
-  type FeedRequest,
   isBefore,
   membersEntryName,
+  type Poll,
+  pollFeed,
   pollWaitMs,
+  type Receipt,
+  reportAhead,
   type Stamp,
   type Update,
   unfedPrefix,
@@ -30,8 +32,6 @@ export interface FeedSourceOptions {
   /** Ends the node. */
   failed(error: unknown): void
 }
-
-type Poll = Extract<FeedRequest, { kind: 'poll' }>
 
 interface PastCommit {
   readonly digestBefore: bigint
@@ -56,11 +56,26 @@ export class FeedSource {
   #historyBytes = 0
 
   constructor(options: FeedSourceOptions) {
+    const { rpc, catalog, time } = options
     this.#options = options
     // The listener is never removed, not even while the node stops. Otherwise a stamp would pair the newest index with an
     // outdated digest.
-    options.catalog.onChange((names) => this.#changed(names))
-    options.rpc.handle(rpcKinds.feed, (bytes) => this.#respond(decodeRequest(bytes.subarray(rpcHeaderBytes))))
+    catalog.onChange((names) => this.#changed(names))
+    serve(rpc, pollFeed, (poll) => this.#poll(poll))
+    serve(rpc, confirmCatalog, async (_, context): Promise<Receipt> => {
+      await catalog.confirm(this.#admit(context))
+      return { stamp: this.#stamp, version: 0 }
+    })
+    serve(rpc, commitToCatalog, async ({ changes, accessVersion }, context): Promise<Receipt> => {
+      const timeoutMs = this.#admit(context)
+      const guard = WriteGuard.ofForwarded(time)
+      const version = await catalog.commit(changes, { timeoutMs, accessVersion, guard })
+      return { stamp: this.#stamp, version }
+    })
+    serve(rpc, reportAhead, ({ term, cause }) => {
+      // A complaint about another term is ignored: that update may have come from before a recovery, or from another core.
+      if (term === this.#stamp.term) this.#wentBack(cause)
+    })
   }
 
   /** Ends the wait of all polls. */
@@ -68,28 +83,10 @@ export class FeedSource {
     for (const end of this.#polls) end()
   }
 
-  async #respond(request: FeedRequest): Promise<Uint8Array> {
-    if (request.kind === 'poll') return encodeUpdate(await this.#poll(request))
-    if (request.kind === 'ahead') {
-      // A complaint about another term is ignored: that update may have come from before a recovery, or from another core.
-      if (request.term === this.#stamp.term) this.#wentBack(request.cause)
-      return emptyBytes
-    }
-    const { catalog, hasLeader, time } = this.#options
-    // Refuse at once without a leader, because another core node may know one.
-    if (!hasLeader()) throw noLeaderError()
-    const timeoutMs = Math.min(request.timeoutMs, callMsMax)
-    let version = 0
-    if (request.kind === 'confirm') await catalog.confirm(timeoutMs)
-    else {
-      const guard = WriteGuard.ofForwarded(time)
-      version = await catalog.commit(request.changes, {
-        timeoutMs,
-        accessVersion: request.accessVersion,
-        guard,
-      })
-    }
-    return encodeReceipt({ stamp: this.#stamp, version })
+  /** Returns the timeout of a call. Without a leader it refuses at once, because another core node may know one. */
+  #admit({ timeoutMs }: { readonly timeoutMs: number }): number {
+    if (!this.#options.hasLeader()) throw noLeaderError()
+    return Math.min(timeoutMs, callMsMax)
   }
 
   async #poll(poll: Poll): Promise<Update> {

@@ -1,7 +1,7 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../rpc/index.ts'
+import { callNode, emptyCodec, type Method, type NodeRpc, rpcKinds } from '../rpc/index.ts'
 
 export interface LivenessOptions {
   readonly time: Time
@@ -20,8 +20,16 @@ const offlineMsMin = 3_000
 /** A node that has not responded for this long is probed. */
 const quietMsMax = 300
 const probeTimeoutMs = 1_500
+
 /** The `status` request of Redis placement. A node responds to it once it can serve forwarded requests. */
-const probeRequest = requestOf(rpcKinds.placement, Uint8Array.of(1))
+const probeNode: Method<'node', void, void> = {
+  kind: rpcKinds.placement,
+  tag: 1,
+  target: 'node',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: emptyCodec,
+}
 
 /** Failure detection for routing and placement. Each method uses the evidence that fits the cost of a wrong verdict. */
 export class Liveness {
@@ -113,7 +121,7 @@ export class Liveness {
 
   async #sendProbe(id: NodeId): Promise<boolean> {
     try {
-      await this.#options.rpc.call(id, probeRequest, { timeoutMs: probeTimeoutMs })
+      await callNode(this.#options.rpc, id, probeNode, undefined, probeTimeoutMs)
       this.#responded(id)
       return true
     } catch (error) {

@@ -1,7 +1,7 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, noNode } from '../../base/util/index.ts'
 import { clusterVersionMin, type QuorateNode } from '../../replication/groups/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { booleanCodec, callNode, type Method, type NodeRpc, rpcKinds, serve } from '../rpc/index.ts'
 import type { ClusterNode, NodeTable } from './node-table.ts'
 
 interface ClusterVersionOptions {
@@ -19,12 +19,20 @@ const retryMs = 1_000
 const probeMsMax = 1_000
 const raiseMsMax = 5_000
 
+/** Asks whether the build of a node knows a cluster version. */
+const knowsVersion: Method<'node', number, boolean> = {
+  kind: rpcKinds.clusterVersion,
+  target: 'node',
+  idempotency: 'once',
+  request: { encode: (version) => Uint8Array.of(0, version), decode: ([, version = 0]) => version },
+  response: booleanCodec,
+}
+
 /**
  * The cluster version, which says what the logs may contain. The core raises it to the newest one of its build as soon as
  * every node knows that. So the upgrade of the last node finishes an upgrade, and ends the way back.
  *
- * The other nodes are asked with `u8 0 | u8 version`, and respond with `u8` 1 if they know it. Group 0 also checks the records
- * of its own members.
+ * The other nodes are asked. Group 0 also checks the records of its own members.
  */
 export class ClusterVersion {
   readonly #options: ClusterVersionOptions
@@ -32,10 +40,7 @@ export class ClusterVersion {
 
   constructor(options: ClusterVersionOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.clusterVersion, (request) => {
-      const [, version = 0] = request.subarray(rpcHeaderBytes)
-      return Uint8Array.of(Number(version <= options.versionMax))
-    })
+    serve(options.rpc, knowsVersion, (version) => version <= options.versionMax)
   }
 
   /** Whether the cluster has reached this version, as far as this node has heard. */
@@ -87,10 +92,8 @@ export class ClusterVersion {
    * runs no group.
    */
   async #knows({ id, role, roles, versionMax = 0 }: ClusterNode, version: number): Promise<boolean> {
-    const request = requestOf(rpcKinds.clusterVersion, Uint8Array.of(0, version))
     try {
-      const [answer] = await this.#options.rpc.call(id, request, { timeoutMs: probeMsMax, isSentOnce: true })
-      return answer === 1
+      return await callNode(this.#options.rpc, id, knowsVersion, version, probeMsMax)
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return role !== 'data' || roles.length === 0 || versionMax >= version

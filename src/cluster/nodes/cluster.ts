@@ -13,7 +13,7 @@ import { idsOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
-import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { bytesCodec, callNode, type Method, NodeRpc, PiecedRpc, rpcKinds, serve } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
 import type { CopyOptions } from './catalog-copy.ts'
 import { ClusterVersion } from './cluster-version.ts'
@@ -30,6 +30,15 @@ import { type ProcessOptions, processFields } from './role-processes.ts'
 /** The most members that gossip tracks, including the nodes that have left or failed. */
 const gossipMembersMax = 1_000
 const publishTimeoutMs = 5_000
+
+/** A gossip message is sent once, because a retry would hide a lost ping. */
+const exchangeGossip: Method<'node', Uint8Array, Uint8Array> = {
+  kind: rpcKinds.gossip,
+  target: 'node',
+  idempotency: 'once',
+  request: bytesCodec,
+  response: bytesCodec,
+}
 
 export interface ClusterOptions extends CopyOptions, ProcessOptions {
   /** The state machine of this node's group 0. */
@@ -206,11 +215,10 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, nodes: () => NodeTabl
     call: async (address, message, timeoutMs) => {
       const [to] = idsOf([address])
       if (to === undefined) throw new QuorateError('address-invalid', 'this is not the id of a member')
-      // A retry would hide a lost ping.
-      return await rpc.call(to, requestOf(rpcKinds.gossip, message), { timeoutMs, isSentOnce: true })
+      return await callNode(rpc, to, exchangeGossip, message, timeoutMs)
     },
   })
-  rpc.handle(rpcKinds.gossip, (request) => gossip.respond(request.subarray(rpcHeaderBytes)))
+  serve(rpc, exchangeGossip, (message) => gossip.respond(message))
   gossip.tell('version', version)
   if (commit !== undefined) gossip.tell('commit', commit)
   if (zone !== '') gossip.tell('zone', zone)

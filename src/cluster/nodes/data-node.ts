@@ -10,7 +10,7 @@ import {
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
 import { type Catalog, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedFollower, membersEntryName, offerCopy } from '../feed/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { emptyCodec, encodeJson, type Method, type NodeRpc, rpcKinds, serve } from '../rpc/index.ts'
 import { decodeCoreMembers } from './core-members.ts'
 import {
   type DataMember,
@@ -39,21 +39,29 @@ const refreshMsMax = 2_000
 const firstCopyMsMax = 30_000
 const changeTimeoutMs = 5_000
 
-/** On a core node: serves the request in which a data node sends its name, URLs and description after they have changed. */
+/** A data node sends its name, URLs and description after they have changed, and again until the catalog has them. */
+const describeNode: Method<'voter', DataMember & { readonly description: Uint8Array }, void> = {
+  kind: rpcKinds.describeNode,
+  target: 'voter',
+  idempotency: 'safe',
+  request: {
+    encode: ({ id, name, peerUrls, description }) =>
+      encodeJson({ id: formatId(id), name, peerUrls, description: utf8Decode(description) }),
+    decode(bytes) {
+      const json = objectOf(bytes)
+      const [id] = idsOf([json.id])
+      if (id === undefined) throw new QuorateError('frame-malformed', 'a description has no id')
+      const description = utf8Encode(textOf(json.description))
+      return { id, name: textOf(json.name), peerUrls: stringsOf(json.peerUrls), description }
+    },
+  },
+  response: emptyCodec,
+}
+
+/** On a core node: stores the descriptions of data nodes. */
 export function serveDescriptions(rpc: NodeRpc, nodes: NodeTable): void {
-  rpc.handle(rpcKinds.describeNode, async (request) => {
-    const json = objectOf(request.subarray(rpcHeaderBytes))
-    const [id] = idsOf([json.id])
-    if (id === undefined) throw new QuorateError('frame-malformed', 'a description has no id')
-    const description = utf8Encode(textOf(json.description))
-    await nodes.admit({
-      id,
-      name: textOf(json.name),
-      peerUrls: stringsOf(json.peerUrls),
-      isChecked: false,
-      description,
-    })
-    return emptyBytes
+  serve(rpc, describeNode, async (described) => {
+    await nodes.admit({ ...described, isChecked: false })
   })
 }
 
@@ -126,9 +134,8 @@ export class DataNode {
   }
 
   async #describe(timeoutMs: number): Promise<void> {
-    const description = utf8Decode(encodeDescription(this.#options.description()))
-    const body = utf8Encode(JSON.stringify({ ...this.#self, id: formatId(this.#self.id), description }))
-    await this.core.read(() => requestOf(rpcKinds.describeNode, body), timeoutMs)
+    const description = encodeDescription(this.#options.description())
+    await this.core.call(describeNode, { ...this.#self, description }, { timeoutMs })
     await this.catalog.confirm(timeoutMs)
   }
 

@@ -27,7 +27,7 @@ import {
   isSameAddress,
   removedError,
 } from './data-members.ts'
-import { encodeAddress } from './member-address.ts'
+import { announceAddress } from './member-address.ts'
 
 interface MemberCatalogOptions extends CopyOptions {
   readonly node: Pick<QuorateNode<unknown>, 'fail'>
@@ -148,7 +148,7 @@ export class MemberCatalog {
     const { core, self } = this.#options
     const listed = decodeDataMembers(this.#fed.get(dataMembersName)).members.find(({ id }) => id === self.id)
     if (listed === undefined || isSameAddress(listed, self)) return
-    core.once(encodeAddress(self), announceTimeoutMs).catch((error: unknown) => this.#note(error))
+    core.once(announceAddress, self, announceTimeoutMs).catch((error: unknown) => this.#note(error))
   }
 
   /** Accepts an update, and pauses if that fails. If the core node is behind, the next poll goes to another one. */

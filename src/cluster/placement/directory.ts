@@ -1,7 +1,7 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+import { type Codec, callNode, type Method, type NodeRpc, rpcKinds, serve } from '../rpc/index.ts'
 import { type Announcement, decodeAnnouncement, encodeAnnouncement } from './announcements.ts'
 import type { GroupLocation } from './contract.ts'
 import type { ReplicaHost } from './replica-host.ts'
@@ -33,6 +33,17 @@ interface Watched {
   readonly missedChecks: Map<NodeId, number>
 }
 
+const announcementCodec: Codec<Announcement> = { encode: encodeAnnouncement, decode: decodeAnnouncement }
+
+/** Two nodes tell each other which groups they lead. */
+const exchangeLeaders: Method<'node', Announcement, Announcement> = {
+  kind: rpcKinds.leaders,
+  target: 'node',
+  idempotency: 'safe',
+  request: announcementCodec,
+  response: announcementCodec,
+}
+
 const tickMs = 100
 const ticksPerCheck = 10
 /** A voter lags when it has missed the commit index of the previous check this often in a row. */
@@ -61,9 +72,9 @@ export class GroupDirectory {
   constructor(options: DirectoryOptions) {
     this.#options = options
     this.#own = { from: options.self, run: options.run, sequence: 1, groups: new Map() }
-    options.rpc.handle(rpcKinds.leaders, (request) => {
-      this.#heard(decodeAnnouncement(request.subarray(rpcHeaderBytes)))
-      return encodeAnnouncement(this.#own)
+    serve(options.rpc, exchangeLeaders, (announcement) => {
+      this.#heard(announcement)
+      return this.#own
     })
   }
 
@@ -164,11 +175,10 @@ export class GroupDirectory {
   async #exchange(id: NodeId, peer: Peer): Promise<void> {
     const { rpc, time } = this.#options
     const { sequence } = this.#own
-    const request = requestOf(rpcKinds.leaders, encodeAnnouncement(this.#own))
     peer.retryMs = Number.POSITIVE_INFINITY
     let pauseMs = 0
     try {
-      this.#heard(decodeAnnouncement(await rpc.call(id, request, { timeoutMs: exchangeTimeoutMs })))
+      this.#heard(await callNode(rpc, id, exchangeLeaders, this.#own, exchangeTimeoutMs))
       peer.told = sequence
     } catch (error) {
       if (!isQuorateError(error)) throw error

@@ -27,7 +27,7 @@ export type {
   Splitter,
 } from './contract.ts'
 export type { GroupDirectory } from './directory.ts'
-export { type GroupCalls, groupCallKinds } from './group-calls.ts'
+export type { GroupCalls } from './group-calls.ts'
 export { type PlacementTable, placementChange, removalFence, settingsName } from './placement-table.ts'
 export type { ReplicaHost } from './replica-host.ts'
 export { openPlacement, type PlacementServices } from './services.ts'

@@ -1,18 +1,33 @@
 /**
- * rpc: requests from one node to another that need no log entry, dispatched by kind.
+ * rpc: calls from one node to another. They travel on the peer connections, and need no log entry.
  *
- * They travel on the peer connections and need no group that both nodes run. A request for the leader or a replica of one group
- * goes through that group instead (`Group.askLeader`).
+ * A `Method` is declared once, with its codecs, its target and its idempotency. `serve` registers its handler. `callNode` calls a
+ * node by its id. `callWithRetries` calls a target that can move, such as a leader, along a `Route`.
  *
- * Files: `node-rpc`; for large messages `pieces`, `transfers` and `pieced-rpc`.
+ * Invariants
+ * 1. One call runs the handler at most once, unless its method is `safe` or `idempotent`.
+ * 2. Once an attempt may have run, no later refusal is reported as the result of the call, unless its method is `safe`.
+ *
+ * Forwarded Redis commands and the always-writable data use `NodeRpc.call` and `handle` with bytes. They encode the envelope
+ * together with the body to save a copy, and have rules of their own for lost messages.
+ *
+ * Files in reading order: `method`, `codecs`, `kinds` and `envelope` (the bytes), `registry`, `node-rpc`, `calls` with
+ * `retry-rules`; for large messages `pieces`, `transfers` and `pieced-rpc`. Format: docs/internals/formats/peers.md.
  */
+export { callNode, callOnce, callWithRetries, type RetryOptions, type Route, type Send } from './calls.ts'
 export {
-  dispatch,
-  type KindHandler,
-  NodeRpc,
-  type RpcKind,
-  requestOf,
-  rpcHeaderBytes,
-  rpcKinds,
-} from './node-rpc.ts'
+  binaryCodec,
+  booleanCodec,
+  bytesCodec,
+  type Codec,
+  emptyCodec,
+  encodeJson,
+  jsonCodec,
+  textCodec,
+} from './codecs.ts'
+export { requestOf, rpcHeaderBytes } from './envelope.ts'
+export { groupCallTags, type RpcKind, rpcKinds } from './kinds.ts'
+export type { Method } from './method.ts'
+export { NodeRpc } from './node-rpc.ts'
 export { PiecedRpc } from './pieced-rpc.ts'
+export { type Handler, Registry, serve } from './registry.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { NodeRpc, rpcKinds } from './node-rpc.ts'
+import { rpcKinds } from './kinds.ts'
+import { NodeRpc } from './node-rpc.ts'
 
 test('each kind of RPC has its own handler, and others are refused', async () => {
   let receive = (_: Uint8Array): Promise<Uint8Array> => assert.fail('there is no handler')

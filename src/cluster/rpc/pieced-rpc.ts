@@ -1,7 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { PeerRpc, RpcOptions } from '../../replication/groups/index.ts'
-import { type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from './node-rpc.ts'
+import { requestOf, rpcHeaderBytes } from './envelope.ts'
+import { type RpcKind, rpcKinds } from './kinds.ts'
 import { fetchInPieces, isReference, type SendStep, sendInPieces, wholeBytesMax } from './pieces.ts'
 import { Transfers } from './transfers.ts'
 

@@ -1,6 +1,6 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { copyBytes, emptyBytes, noNode, QuorateError, stackOf } from '../../base/util/index.ts'
-import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type NodeRpc, serve } from '../../cluster/rpc/index.ts'
 import {
   GrpcError,
   type GrpcMethod,
@@ -11,12 +11,13 @@ import {
 import type { Group } from '../../replication/groups/index.ts'
 import { HostedCall } from './hosted-call.ts'
 import {
-  decodeParcel,
-  encodeParcel,
+  forwardStep,
   noMethodText,
   type Opening,
+  type Parcel,
   parcelBytesMax,
   type Step,
+  type StepResponse,
   stepWaitMs,
 } from './messages.ts'
 
@@ -35,6 +36,7 @@ interface OpenCall {
   begin: (() => Promise<void>) | undefined
 }
 
+const emptyResponse: Parcel<StepResponse> = { head: {}, messages: [] }
 const callsMax = 65_536
 /** While this many bytes of responses wait for data nodes to fetch them, further large responses are refused. */
 const heldBytesMax = 512 * 1024 * 1024
@@ -50,7 +52,7 @@ export class CallHost {
 
   constructor(options: CallHostOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.etcdCall, (request) => this.#respond(request.subarray(rpcHeaderBytes)))
+    serve(options.rpc, forwardStep, (parcel) => this.#respond(parcel))
   }
 
   stop(): void {
@@ -59,27 +61,26 @@ export class CallHost {
     for (const id of this.#calls.keys()) this.#forget(id)
   }
 
-  async #respond(request: Uint8Array): Promise<Uint8Array> {
-    const { head: step, messages: views } = decodeParcel<Step>(request)
+  async #respond({ head: step, messages: views }: Parcel<Step>): Promise<Parcel<StepResponse>> {
     // The messages are copied, because a service may keep one, and a view would keep the whole received buffer in memory.
     const messages = views.map((message) => copyBytes(message))
     if (step.kind === 'open') {
       const kind = this.#open(step, messages[0] ?? emptyBytes)
-      if (kind === 'stream' || step.isDeferred === true) return encodeParcel({})
+      if (kind === 'stream' || step.isDeferred === true) return emptyResponse
     }
     const open = this.#calls.get(step.id)
     if (open === undefined) throw new QuorateError('connection-lost', 'the voter has no such call')
     open.usedMs = this.#options.time.monotonicMs()
-    if (step.kind === 'send') return encodeParcel(await open.call.write(messages, step.isLast))
+    if (step.kind === 'send') return { head: await open.call.write(messages, step.isLast), messages: [] }
     if (step.kind === 'cancel') {
       this.#forget(step.id)
-      return encodeParcel({})
+      return emptyResponse
     }
     void open.begin?.()
     open.begin = undefined
     const { head, messages: responses } = await open.call.read()
     if (head.ending !== undefined) this.#forget(step.id)
-    return encodeParcel(head, responses)
+    return { head, messages: responses }
   }
 
   /** Registers a call, starts it if it is a stream, and returns its kind. If this throws, the call has not run. */

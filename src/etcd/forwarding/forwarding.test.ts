@@ -18,7 +18,7 @@ import {
   encodeLeaseIdRequest,
   encodeLockRequest,
 } from '../codec/index.ts'
-import { parcelBytesMax } from './messages.ts'
+import { forwardStep, type Parcel, parcelBytesMax, type StepResponse } from './messages.ts'
 
 const key = bytes('k')
 const lockPath = '/v3lockpb.Lock/Lock'
@@ -290,7 +290,10 @@ test('large responses pass in parts', async (t) => {
   const responses = await cluster.scheduler.complete(
     Promise.all(calls.mock.calls.map(({ result }) => result)),
   )
-  assert.ok(responses.every((response) => (response?.length ?? 0) < parcelBytesMax + 1_000))
+  const sizes = responses.map(
+    (response) => forwardStep.response.encode(response as Parcel<StepResponse>).length,
+  )
+  assert.ok(sizes.every((size) => size < parcelBytesMax + 1_000))
 })
 
 test('a method that no voter has is unimplemented, and a watch without a voter is not told of a missing leader', async () => {

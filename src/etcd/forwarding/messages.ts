@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, utf8Encode } from '../../base/util/index.ts'
 import { objectOf } from '../../cluster/catalog/index.ts'
+import { type Method, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { GrpcStatus } from '../../net/grpc/index.ts'
 
 /** Names and values of gRPC metadata. */
@@ -57,7 +58,15 @@ export const bufferBytesMax: number = 256 * 1024
 /** Limit for the messages in one response to a `read`. An RPC of this size travels in one piece. */
 export const parcelBytesMax: number = 3 * 1024 * 1024
 
-export function encodeParcel(head: Step | StepResponse, messages: readonly Uint8Array[] = []): Uint8Array {
+export const forwardStep: Method<'voter', Parcel<Step>, Parcel<StepResponse>> = {
+  kind: rpcKinds.etcdCall,
+  target: 'voter',
+  idempotency: ({ head }) => (head.kind === 'open' ? 'perishable' : 'once'),
+  request: { encode: encodeParcel, decode: decodeParcel },
+  response: { encode: encodeParcel, decode: decodeParcel },
+}
+
+function encodeParcel({ head, messages }: Parcel<Step | StepResponse>): Uint8Array {
   const parts = [utf8Encode(JSON.stringify(head)), ...messages]
   const writer = new ByteWriter(parts.reduce((bytes, { length }) => bytes + length + 8, 0))
   for (const part of parts) writer.sized(part)
@@ -65,7 +74,7 @@ export function encodeParcel(head: Step | StepResponse, messages: readonly Uint8
 }
 
 /** The head comes from a node of this cluster, and is not checked further. */
-export function decodeParcel<Head extends Step | StepResponse>(bytes: Uint8Array): Parcel<Head> {
+function decodeParcel<Head extends Step | StepResponse>(bytes: Uint8Array): Parcel<Head> {
   const reader = new ByteReader(bytes)
   const head = objectOf(reader.sized()) as Head
   const messages: Uint8Array[] = []

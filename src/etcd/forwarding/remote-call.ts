@@ -1,11 +1,9 @@
 import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
 import { type ErrorCode, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
-import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type GrpcCall, grpcStatus, guardOf } from '../../net/grpc/index.ts'
 import {
-  decodeParcel,
-  encodeParcel,
+  forwardStep,
   noMethodText,
   type Parcel,
   type Step,
@@ -159,10 +157,7 @@ export class RemoteCall {
 
   async #send(voter: NodeId, step: Step, messages: readonly Uint8Array[]): Promise<Parcel<StepResponse>> {
     const { core } = this.#options
-    const request = requestOf(rpcKinds.etcdCall, encodeParcel(step, messages))
-    const parcel = decodeParcel<StepResponse>(
-      await core.at(voter, request, stepTimeoutMs, step.kind === 'open'),
-    )
+    const parcel = await core.at(voter, forwardStep, { head: step, messages }, stepTimeoutMs)
     // The response to a cancellation may come when the call is open at another voter.
     if (step.kind === 'cancel' || step.kind === 'send') return parcel
     const { ending } = parcel.head

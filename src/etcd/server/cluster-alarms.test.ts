@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { bytesFromHex, hexFromBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { Registry, serve } from '../../cluster/rpc/index.ts'
 import type { Member } from '../../replication/groups/index.ts'
-import { ClusterAlarms } from './cluster-alarms.ts'
+import { ClusterAlarms, exchangeAlarms } from './cluster-alarms.ts'
 import type { Alarm } from './node.ts'
 
 /** Three members on one clock. RPCs to the leader are direct calls. */
@@ -27,6 +28,12 @@ class Cluster {
     return alarms
   }
 
+  respond(id: NodeId, request: Uint8Array): Promise<Uint8Array> {
+    const registry = new Registry()
+    serve(registry, exchangeAlarms, (own) => this.at(id).respond(own))
+    return registry.dispatch(request)
+  }
+
   /** The alarms that a member knows, such as "2 noSpace". */
   known(id: NodeId): string {
     return this.at(id)
@@ -39,7 +46,7 @@ class Cluster {
     const leader = (): NodeId => this.leader
     const askLeader = async (request: Uint8Array): Promise<Uint8Array> => {
       if (this.leader === 0n) throw new QuorateError('no-leader', '')
-      return this.at(this.leader).respond(request)
+      return await this.respond(this.leader, request)
     }
     const group = {
       nodeId,
@@ -90,10 +97,10 @@ test('reports survive a change of the leader, but not a silent or removed member
   assert.equal(cluster.known(3n), '')
 })
 
-test('request and response have the format of docs/internals/formats/peers.md', () => {
+test('request and response have the format of docs/internals/formats/peers.md', async () => {
   const cluster = new Cluster()
   cluster.own.set(1n, ['noSpace', 'corrupt'])
-  const answer = cluster.at(1n).respond(bytesFromHex('0103020000000000000001'))
+  const answer = await cluster.respond(1n, bytesFromHex('0103020000000000000001'))
   assert.equal(hexFromBytes(answer), '02010000000000000003020000000000000001')
-  assert.throws(() => cluster.at(1n).respond(bytesFromHex('0103')), { code: 'frame-malformed' })
+  await assert.rejects(cluster.respond(1n, bytesFromHex('0103')), { code: 'frame-malformed' })
 })

@@ -1,16 +1,16 @@
 import type { Time } from '../../base/io/index.ts'
 import {
-  ByteReader,
-  ByteWriter,
+  type ByteReader,
+  type ByteWriter,
   compareIds,
   isQuorateError,
   type NodeId,
   noNode,
   QuorateError,
 } from '../../base/util/index.ts'
-import { rpcKinds } from '../../cluster/rpc/index.ts'
+import { binaryCodec, callOnce, type Method, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
-import type { Alarm } from './node.ts'
+import type { Alarm, MemberAlarms } from './node.ts'
 
 export interface ClusterAlarmsOptions {
   readonly group: Pick<Group<unknown>, 'nodeId' | 'leader' | 'askLeader' | 'members'>
@@ -21,10 +21,17 @@ export interface ClusterAlarmsOptions {
 
 /** A report that is older than this is ignored, because the member's alarms may have changed since. */
 const reportLifeMs = 5_000
-const version = 1
 const bits = { noSpace: 1, corrupt: 2 } as const satisfies Record<Alarm['kind'], number>
 const kinds: readonly Alarm['kind'][] = ['noSpace', 'corrupt']
 const reportBytes = 9
+
+export const exchangeAlarms: Method<'core-leader', MemberAlarms, readonly MemberAlarms[]> = {
+  kind: rpcKinds.alarms,
+  target: 'core-leader',
+  idempotency: 'safe',
+  request: binaryCodec(writeMember, readRequest),
+  response: binaryCodec(writeResponse, readResponse),
+}
 
 interface Report {
   /** Bit set, see `bits`. */
@@ -37,7 +44,7 @@ interface Report {
  * reports its alarms to the leader, which responds with those of all members. They are not in the log, because a member with a
  * full disk could not write there. Examples of the format are in docs/internals/formats/peers.md.
  *
- *   request   u8 version = 1 | u8 kind = 3 | u64 member | u8 alarms (1 no space, 2 corrupt)
+ *   request   u64 member | u8 alarms (1 no space, 2 corrupt)
  *   response  varint count | count x (u64 member | u8 alarms), only members with alarms
  */
 export class ClusterAlarms {
@@ -68,8 +75,10 @@ export class ClusterAlarms {
     const { group } = this.#options
     if (group.leader === noNode || group.leader === group.nodeId) return false
     try {
-      const response = await group.askLeader(encodeRequest(group.nodeId, maskOf(this.#own())), { timeoutMs })
-      this.#storeAll(decodeResponse(response))
+      const own = { id: group.nodeId, alarms: maskOf(this.#own()) }
+      this.#storeAll(
+        await callOnce((bytes) => group.askLeader(bytes, { timeoutMs }), exchangeAlarms, own, timeoutMs),
+      )
       return true
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -78,10 +87,10 @@ export class ClusterAlarms {
   }
 
   /** Runs on the leader: stores the alarms of a member and returns those of all. */
-  respond(request: Uint8Array): Uint8Array {
-    const { id, alarms } = decodeRequest(request)
+  respond({ id, alarms }: MemberAlarms): readonly MemberAlarms[] {
     if (id !== this.#options.group.nodeId) this.#store(id, alarms)
-    return encodeResponse(this.list())
+    const byMember = Map.groupBy(this.list(), ({ memberId }) => memberId)
+    return Array.from(byMember, ([member, all]) => ({ id: member, alarms: maskOf(all) }))
   }
 
   #own(): Alarm[] {
@@ -89,7 +98,7 @@ export class ClusterAlarms {
     return own().map((kind) => ({ memberId: group.nodeId, kind }))
   }
 
-  #storeAll(reports: readonly { readonly id: NodeId; readonly alarms: number }[]): void {
+  #storeAll(reports: readonly MemberAlarms[]): void {
     this.#reports.clear()
     for (const { id, alarms } of reports) if (id !== this.#options.group.nodeId) this.#store(id, alarms)
   }
@@ -111,37 +120,23 @@ function alarmsOf(memberId: NodeId, mask: number): Alarm[] {
   return kinds.filter((kind) => (mask & bits[kind]) !== 0).map((kind) => ({ memberId, kind }))
 }
 
-function encodeRequest(id: NodeId, alarms: number): Uint8Array {
-  const writer = new ByteWriter(2 + reportBytes)
-  writer.u8(version)
-  writer.u8(rpcKinds.alarms)
+function writeMember(writer: ByteWriter, { id, alarms }: MemberAlarms): void {
   writer.u64(id)
   writer.u8(alarms)
-  return writer.copy()
 }
 
-function decodeRequest(bytes: Uint8Array): { id: NodeId; alarms: number } {
-  const reader = new ByteReader(bytes)
-  reader.raw(2)
+function readRequest(reader: ByteReader): MemberAlarms {
   const report = { id: reader.u64(), alarms: reader.u8() }
   reader.finish('an alarm question')
   return report
 }
 
-function encodeResponse(alarms: readonly Alarm[]): Uint8Array {
-  const masks = new Map<NodeId, number>()
-  for (const { memberId, kind } of alarms) masks.set(memberId, (masks.get(memberId) ?? 0) | bits[kind])
-  const writer = new ByteWriter(5 + reportBytes * masks.size)
-  writer.varint(masks.size)
-  for (const [id, mask] of masks) {
-    writer.u64(id)
-    writer.u8(mask)
-  }
-  return writer.copy()
+function writeResponse(writer: ByteWriter, members: readonly MemberAlarms[]): void {
+  writer.varint(members.length)
+  for (const member of members) writeMember(writer, member)
 }
 
-function decodeResponse(bytes: Uint8Array): { id: NodeId; alarms: number }[] {
-  const reader = new ByteReader(bytes)
+function readResponse(reader: ByteReader): readonly MemberAlarms[] {
   const count = reader.varint()
   if (reader.remaining !== count * reportBytes) {
     throw new QuorateError('frame-malformed', 'an alarm answer has a wrong length')

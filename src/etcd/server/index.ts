@@ -31,18 +31,19 @@
  * differences.
  */
 
-import { dispatch, type KindHandler, rpcKinds } from '../../cluster/rpc/index.ts'
+import { Registry, serve } from '../../cluster/rpc/index.ts'
 import type { GrpcServices } from '../../net/grpc/index.ts'
 import { authService } from './auth.ts'
 import { backupService } from './backup.ts'
 import { clusterService } from './cluster.ts'
+import { exchangeAlarms } from './cluster-alarms.ts'
 import { electionService } from './election.ts'
 import { innerMethods } from './inner-calls.ts'
 import { jobsService } from './jobs.ts'
 import { kvService } from './kv.ts'
 import { LeaderMonitor } from './leader-monitor.ts'
 import { leaseService } from './lease.ts'
-import { handleLeaseRpc } from './lease-rpc.ts'
+import { serveLeases } from './lease-rpc.ts'
 import { lockService } from './lock.ts'
 import { logService } from './log.ts'
 import { maintenanceService } from './maintenance.ts'
@@ -103,11 +104,9 @@ export function createEtcdServices(node: EtcdNode): GrpcServices {
 }
 
 function handleRpcs(node: EtcdNode): void {
-  const leases: KindHandler = (request) => handleLeaseRpc(node, request, { timeoutMs: rpcTimeoutMs })
-  const handlers = new Map([
-    [rpcKinds.renewLeases, leases],
-    [rpcKinds.remainingLeases, leases],
-    [rpcKinds.alarms, node.maintenance.serveAlarms],
-  ])
-  node.group.setRpcHandler((request) => dispatch(handlers, request))
+  const registry = new Registry()
+  const { serveAlarms } = node.maintenance
+  serveLeases(registry, node, { timeoutMs: rpcTimeoutMs })
+  if (serveAlarms !== undefined) serve(registry, exchangeAlarms, serveAlarms)
+  node.group.setRpcHandler((request) => registry.dispatch(request))
 }

@@ -1,6 +1,21 @@
-import { sleep } from '../../base/io/index.ts'
-import { ByteReader, ByteWriter, isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
-import { rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  type ByteReader,
+  type ByteWriter,
+  isQuorateError,
+  type LeaseId,
+  QuorateError,
+} from '../../base/util/index.ts'
+import {
+  binaryCodec,
+  callWithRetries,
+  type Method,
+  type Registry,
+  type Route,
+  type RpcKind,
+  rpcKinds,
+  type Send,
+  serve,
+} from '../../cluster/rpc/index.ts'
 import type { CallOptions } from '../../replication/groups/index.ts'
 import { encodeCommand } from '../mvcc/index.ts'
 import type { EtcdNode } from './node.ts'
@@ -9,77 +24,83 @@ import type { EtcdNode } from './node.ts'
  * Only the leader knows the remaining time of leases. Any member can ask it, and it responds without a log entry. Examples of
  * the format are in docs/internals/formats/peers.md.
  *
- *   request   u8 version = 1 | u8 kind (1 renew, 2 remaining) | varint count | count x u64 lease id
+ *   request   varint count | count x u64 lease id
  *   response  count x varint: 0 for an unknown lease, else 1 + whole seconds left
  */
 
 export const leasesPerRpcMax = 1024
 
-const version = 1
 export type LeaseRpc = 'renew' | 'remaining'
-const kinds: Readonly<Record<LeaseRpc, number>> = {
-  renew: rpcKinds.renewLeases,
-  remaining: rpcKinds.remainingLeases,
+
+/** The seconds left of each lease, or undefined if the leader does not know it. */
+type SecondsLeft = (number | undefined)[]
+
+const methods: Readonly<Record<LeaseRpc, Method<'core-leader', readonly LeaseId[], SecondsLeft>>> = {
+  renew: leaseMethod(rpcKinds.renewLeases),
+  remaining: leaseMethod(rpcKinds.remainingLeases),
 }
 
 export type LeaseNode = Pick<EtcdNode, 'group' | 'core' | 'time'>
 
 /** Delay between two attempts while the leader changes. */
-const retryDelayMs = 50
+const retryMs = 50
 
 /**
  * Returns the seconds left of each lease, or undefined if the leader does not know it. `renew` first restarts the full TTL.
- * Retries while there is no leader. Error: `timeout`.
+ * Retries while there is no leader. Errors: `timeout`, `stopped`.
  */
 export async function askAboutLeases(
   node: LeaseNode,
   request: LeaseRpc,
   leases: readonly LeaseId[],
   options: CallOptions,
-): Promise<(number | undefined)[]> {
+): Promise<SecondsLeft> {
   const { group, time } = node
-  const encoded = encodeRequest(request, leases)
-  const endMs = time.monotonicMs() + options.timeoutMs
-  for (;;) {
-    const left = { timeoutMs: Math.max(endMs - time.monotonicMs(), 1) }
-    try {
-      const response = group.isSettledLeader
-        ? await handleLeaseRpc(node, encoded, left)
-        : await group.askLeader(encoded, left)
-      return decodeResponse(response, leases.length)
-    } catch (error) {
-      const isRetryable = isQuorateError(
-        error,
-        'not-leader',
-        'no-leader',
-        'leader-changed',
-        'connect-failed',
-        'connection-lost',
-      )
-      if (!isRetryable) throw error
-      if (time.monotonicMs() + retryDelayMs >= endMs) throw new QuorateError('timeout', error.message)
-    }
-    await sleep(time, retryDelayMs)
+  const method = methods[request]
+  let isStopped = false
+  const sendToLeader: Send = async (bytes, { timeoutMs }) => {
+    if (!group.isSettledLeader) return await group.askLeader(bytes, { timeoutMs })
+    return method.response.encode(await respond(node, request, leases, { timeoutMs }))
   }
+  const route: Route<'core-leader'> = {
+    target: 'core-leader',
+    name: 'the leader',
+    time,
+    retryMs,
+    send: (bytes, sendOptions) =>
+      sendToLeader(bytes, sendOptions).catch((error: unknown) => {
+        isStopped = isQuorateError(error, 'stopped')
+        throw error
+      }),
+    isStopped: () => isStopped,
+  }
+  const seconds = await callWithRetries(route, method, leases, { timeoutMs: options.timeoutMs })
+  if (seconds.length !== leases.length)
+    throw new QuorateError('frame-malformed', 'a lease response has a wrong length')
+  return seconds
+}
+
+/** Registers the handlers that the leader runs for other members, with its own time limit. */
+export function serveLeases(registry: Registry, node: LeaseNode, options: CallOptions): void {
+  for (const kind of ['renew', 'remaining'] as const)
+    serve(registry, methods[kind], (leases) => respond(node, kind, leases, options))
 }
 
 /**
  * Runs on the leader. The quorum round begins after the request has arrived. So a leader that has been replaced renews
  * nothing. The round also waits until all committed entries are applied, so a lease that is missing here does not exist.
  */
-export async function handleLeaseRpc(
+async function respond(
   node: LeaseNode,
-  bytes: Uint8Array,
+  kind: LeaseRpc,
+  leases: readonly LeaseId[],
   options: CallOptions,
-): Promise<Uint8Array> {
-  const { kind, leases } = decodeRequest(bytes)
+): Promise<SecondsLeft> {
   await node.group.confirmLeadership(options)
   const { term } = node.group
   const response = lookUp(node, kind, leases)
   if (kind === 'renew') await resetCheckpoints(node, leases, { ...options, term })
-  const writer = new ByteWriter(leases.length * 3)
-  for (const seconds of response) writer.varint(seconds === undefined ? 0 : seconds + 1)
-  return writer.copy()
+  return response
 }
 
 /**
@@ -107,7 +128,7 @@ async function resetCheckpoints(
     throw new QuorateError('leader-changed', 'the renewal was not committed by this leader')
 }
 
-function lookUp(node: LeaseNode, kind: LeaseRpc, leases: readonly LeaseId[]): (number | undefined)[] {
+function lookUp(node: LeaseNode, kind: LeaseRpc, leases: readonly LeaseId[]): SecondsLeft {
   if (!node.group.isSettledLeader)
     throw new QuorateError('leader-changed', 'another member is the leader now')
   const nowMs = node.time.monotonicMs()
@@ -126,37 +147,37 @@ function remaining(node: LeaseNode, id: LeaseId, nowMs: number): number | undefi
   return lease?.remainingSeconds
 }
 
-function encodeRequest(request: LeaseRpc, leases: readonly LeaseId[]): Uint8Array {
-  const writer = new ByteWriter(4 + 8 * leases.length)
-  writer.u8(version)
-  writer.u8(kinds[request])
+function leaseMethod(kind: RpcKind): Method<'core-leader', readonly LeaseId[], SecondsLeft> {
+  return {
+    kind,
+    target: 'core-leader',
+    idempotency: 'safe',
+    request: binaryCodec(writeLeases, readLeases),
+    response: binaryCodec(writeSeconds, readSeconds),
+  }
+}
+
+function writeLeases(writer: ByteWriter, leases: readonly LeaseId[]): void {
   writer.varint(leases.length)
   for (const id of leases) writer.u64(id)
-  return writer.copy()
 }
 
-function decodeRequest(bytes: Uint8Array): { kind: LeaseRpc; leases: LeaseId[] } {
-  const reader = new ByteReader(bytes)
-  const given = reader.u8()
-  if (given !== version) throw new QuorateError('format-unsupported', `lease question of version ${given}`)
-  const number = reader.u8()
-  const kind = number === kinds.renew ? 'renew' : number === kinds.remaining ? 'remaining' : undefined
+function readLeases(reader: ByteReader): readonly LeaseId[] {
   const count = reader.varint()
-  if (kind === undefined || count > leasesPerRpcMax || reader.remaining !== 8 * count) {
-    throw new QuorateError('frame-malformed', 'a lease question has an unknown kind or a wrong length')
-  }
-  const leases: LeaseId[] = []
-  for (let i = 0; i < count; i++) leases.push(reader.u64())
-  return { kind, leases }
+  if (count > leasesPerRpcMax || reader.remaining !== 8 * count)
+    throw new QuorateError('frame-malformed', 'a lease request has a wrong length')
+  return Array.from({ length: count }, () => reader.u64())
 }
 
-function decodeResponse(bytes: Uint8Array, count: number): (number | undefined)[] {
-  const reader = new ByteReader(bytes)
-  const response: (number | undefined)[] = []
-  for (let i = 0; i < count; i++) {
+function writeSeconds(writer: ByteWriter, all: SecondsLeft): void {
+  for (const seconds of all) writer.varint(seconds === undefined ? 0 : seconds + 1)
+}
+
+function readSeconds(reader: ByteReader): SecondsLeft {
+  const all: SecondsLeft = []
+  while (reader.remaining > 0) {
     const seconds = reader.varint()
-    response.push(seconds === 0 ? undefined : seconds - 1)
+    all.push(seconds === 0 ? undefined : seconds - 1)
   }
-  reader.finish('the answer to a lease question')
-  return response
+  return all
 }

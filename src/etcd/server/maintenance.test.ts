@@ -68,7 +68,7 @@ test('disarming returns the alarms whose cause is gone, and fails while the caus
 
 test('an alarm request reaches the hook of the leader, and fails without that hook', async () => {
   const request = Uint8Array.from([1, 3, 2, 0, 0, 0, 0, 0, 0, 0, 0])
-  const { api } = open({ serveAlarms: () => Uint8Array.of(0) })
+  const { api } = open({ serveAlarms: () => [] })
   assert.deepEqual(await api.group.answerAsLeader(request), Uint8Array.of(0))
   await assert.rejects(open({}).api.group.answerAsLeader(request), { code: 'unimplemented' })
 })

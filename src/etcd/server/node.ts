@@ -182,7 +182,7 @@ export interface MaintenanceHooks {
   /** Resolves after this member had the time to clear the alarms whose cause is gone. Default: at once. */
   settleAlarms?(): Promise<void>
   /** On the leader: see `ClusterAlarms.respond`. Default: the RPC is rejected. */
-  serveAlarms?(request: Uint8Array): Uint8Array
+  serveAlarms?(own: MemberAlarms): readonly MemberAlarms[]
   /** Resolves when the store has returned its free pages to the file system. Waits up to `timeoutMs` for a compaction first. */
   defragment(timeoutMs: number): Promise<void>
   /** Resolves when this member's store has deleted everything below the current compact revision. */
@@ -195,6 +195,12 @@ export interface MaintenanceHooks {
 export interface Alarm {
   readonly memberId: NodeId
   readonly kind: 'noSpace' | 'corrupt'
+}
+
+/** The alarms of one member as a bit set: 1 for no space, 2 for corruption. */
+export interface MemberAlarms {
+  readonly id: NodeId
+  readonly alarms: number
 }
 
 export interface SnapshotDownload {

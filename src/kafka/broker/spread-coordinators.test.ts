@@ -11,7 +11,7 @@ import { SpreadCluster } from '../../../test/support/kafka/spread-cluster.ts'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { createDisk } from '../../../test/support/storage/harness.ts'
-import { concatBytes, latin1FromBytes, present, utf8Decode } from '../../base/util/index.ts'
+import { concatBytes, present, utf8Decode } from '../../base/util/index.ts'
 import { encodeRows, openTopicBackup, restoreTopics, saveTopics } from '../backup/index.ts'
 import { AbortedTransactions } from '../client/aborted-transactions.ts'
 import { calls } from '../client/calls.ts'
@@ -348,7 +348,7 @@ test('a transaction that is committed while a backup reads the coordinators is n
   const call = calls.call.bind(calls)
   let ending: Promise<void> | undefined
   t.mock.method(calls, 'call', async (...request: Parameters<typeof call>) => {
-    if (latin1FromBytes(request[2]).includes('coordinatorRows')) {
+    if (request[1].name === 'coordinatorRows') {
       ending ??= Promise.race([worker.end(true), cluster.scheduler.wait(1_500)]).then(() =>
         assert.equal(worker.committed, 0, 'the commit is acknowledged only after the hold'),
       )

@@ -2,7 +2,7 @@ import { sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { type NodeId, noNode, type Steps } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
-import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type NodeRpc, serve } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { systemDatabase } from '../../redis/dataset/index.ts'
 import {
@@ -17,7 +17,7 @@ import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { ConsistentRedis } from '../service/index.ts'
 import { PendingSubscriptions } from './pending-subscriptions.ts'
 import { Registrar } from './registrar.ts'
-import { readRegistration } from './registration.ts'
+import { registerSubscriptions } from './registration.ts'
 import { Registry } from './registry.ts'
 
 interface ClusterChannelsOptions {
@@ -80,10 +80,9 @@ export class ClusterChannels implements SharedChannels {
       time,
     })
     server.channels.changed = (kind, name) => this.#registrar.changed(kind, name)
-    rpc.handle(rpcKinds.subscriptions, (request) => {
-      const registration = readRegistration(request)
+    serve(rpc, registerSubscriptions, (registration) => {
       const isLeader = consistent.group?.leader === consistent.routes.self
-      return Uint8Array.of(Number(isLeader && this.#currentRegistry().accept(registration)))
+      return isLeader && this.#currentRegistry().accept(registration)
     })
     directory.onChange(() => {
       if (consistent.routes.location.term > 0) this.#follow()

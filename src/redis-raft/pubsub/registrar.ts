@@ -1,8 +1,8 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, StringSet } from '../../base/util/index.ts'
-import type { NodeRpc } from '../../cluster/rpc/index.ts'
+import { callNode, type NodeRpc } from '../../cluster/rpc/index.ts'
 import { type Channels, type SubscriptionKind, subscriptionKinds } from '../../redis/server/index.ts'
-import { type NameCount, writeRegistration } from './registration.ts'
+import { type NameCount, registerSubscriptions } from './registration.ts'
 
 /** The leader of the group as this node knows it. */
 interface Leadership {
@@ -123,19 +123,11 @@ export class Registrar {
     const counts = this.#takeBatch(this.#unsent)
     const isComplete = this.#isComplete
     const changeCount = isComplete && this.#changed.size === 0 ? this.#changeCount : -1
-    const request = writeRegistration({
-      node,
-      run,
-      term,
-      number: ++this.#number,
-      isFirst,
-      isComplete,
-      counts,
-    })
+    const request = { node, run, term, number: ++this.#number, isFirst, isComplete, counts }
     try {
-      const [isAccepted] = await rpc.call(leader, request, { timeoutMs })
-      if (isAccepted === 1 && loop === this.#loop) this.#registered(changeCount)
-      return isAccepted === 1
+      const isAccepted = await callNode(rpc, leader, registerSubscriptions, request, timeoutMs)
+      if (isAccepted && loop === this.#loop) this.#registered(changeCount)
+      return isAccepted
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return false

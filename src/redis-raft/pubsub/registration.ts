@@ -1,5 +1,11 @@
-import { ByteReader, ByteWriter, latin1FromBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  type ByteReader,
+  type ByteWriter,
+  latin1FromBytes,
+  type NodeId,
+  QuorateError,
+} from '../../base/util/index.ts'
+import { binaryCodec, booleanCodec, type Method, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type SubscriptionKind, subscriptionKinds } from '../../redis/server/index.ts'
 
 /** The number of subscribers that a name has now. */
@@ -24,12 +30,19 @@ export interface Registration {
   readonly counts: readonly NameCount[]
 }
 
+/** The response says whether the leader has accepted the registration. */
+export const registerSubscriptions: Method<'node', Registration, boolean> = {
+  kind: rpcKinds.subscriptions,
+  target: 'node',
+  idempotency: 'idempotent',
+  request: binaryCodec(writeRegistration, readRegistration),
+  response: booleanCodec,
+}
+
 /**
- * Body: `u64 node | u53 run | u53 term | varint number | u8 isFirst | u8 isComplete | (u8 kind | sized name | varint count)*`.
- * The response is `u8 isAccepted`.
+ * Shape: `u64 node | u53 run | u53 term | varint number | u8 isFirst | u8 isComplete | (u8 kind | sized name | varint count)*`.
  */
-export function writeRegistration(registration: Registration): Uint8Array {
-  const writer = new ByteWriter(128)
+function writeRegistration(writer: ByteWriter, registration: Registration): void {
   writer.u64(registration.node)
   writer.u53(registration.run)
   writer.u53(registration.term)
@@ -41,12 +54,10 @@ export function writeRegistration(registration: Registration): Uint8Array {
     writer.sizedLatin1(name)
     writer.varint(count)
   }
-  return requestOf(rpcKinds.subscriptions, writer.view())
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function readRegistration(request: Uint8Array): Registration {
-  const reader = new ByteReader(request.subarray(rpcHeaderBytes))
+function readRegistration(reader: ByteReader): Registration {
   const [node, run, term, number] = [reader.u64(), reader.u53(), reader.u53(), reader.varint()]
   const [isFirst, isComplete] = [reader.u8() === 1, reader.u8() === 1]
   const counts: NameCount[] = []

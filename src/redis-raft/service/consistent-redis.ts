@@ -1,8 +1,8 @@
 import { emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { groupCallKinds, type PlacementServices } from '../../cluster/placement/index.ts'
-import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { PlacementServices } from '../../cluster/placement/index.ts'
+import { emptyCodec, groupCallTags, type Method, type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
   type Batch,
@@ -31,6 +31,16 @@ interface ConsistentRedisOptions
   readonly isDataMember: boolean
 }
 
+/** Asks the leader of a Redis group to take the settings of the catalog into its log. */
+export const learnRedisSettings: Method<'leader', void, void> = {
+  kind: rpcKinds.groupCall,
+  tag: groupCallTags.redisSettings,
+  target: 'leader',
+  idempotency: 'idempotent',
+  request: emptyCodec,
+  response: emptyCodec,
+}
+
 const createMsMax = 5_000
 
 /** The consistent databases on one node. Until a client uses one, there is no group, no data and no timer. */
@@ -50,9 +60,8 @@ export class ConsistentRedis implements ConsistentDatabases {
     this.routes = routes
     this.groups.set(redisGroupNumber, routes)
     rpc.handle(rpcKinds.redisCall, (bytes) => this.#handle(bytes))
-    calls.handle(groupCallKinds.redisSettings, async (number, _, timeoutMs) => {
-      await this.#groupAt(number).learnSettings(timeoutMs)
-      return emptyBytes
+    calls.serve(learnRedisSettings, async (_, { group, timeoutMs }) => {
+      await this.#groupAt(group).learnSettings(timeoutMs)
     })
     replicas.host({
       role: 'redis',

@@ -1,8 +1,16 @@
 import type { Address, Time } from '../../base/io/index.ts'
-import { emptyBytes, isQuorateError, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, type RpcKind, requestOf } from '../../cluster/rpc/index.ts'
+import {
+  callNode,
+  emptyCodec,
+  type Method,
+  type NodeRpc,
+  type RpcKind,
+  serve,
+  textCodec,
+} from '../../cluster/rpc/index.ts'
 import type { Endpoint } from '../../redis/slots/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 
@@ -32,6 +40,7 @@ const toldMsMax = 60_000
  */
 export class Endpoints {
   readonly #options: EndpointsOptions
+  readonly #method: Method<'node', void, string>
   /** The responses of nodes whose address was not in the gossip. */
   readonly #told = new Map<NodeId, { readonly address: string; readonly untilMs: number }>()
   /** This node's gossip entry at the time when `#all` was computed. */
@@ -42,7 +51,14 @@ export class Endpoints {
 
   constructor(options: EndpointsOptions) {
     this.#options = options
-    options.rpc.handle(options.kind, () => utf8Encode(options.gossip.told(options.entry) ?? ''))
+    this.#method = {
+      kind: options.kind,
+      target: 'node',
+      idempotency: 'safe',
+      request: emptyCodec,
+      response: textCodec,
+    }
+    serve(options.rpc, this.#method, () => options.gossip.told(options.entry) ?? '')
   }
 
   advertise({ host, port, isSecure }: Address): void {
@@ -72,10 +88,9 @@ export class Endpoints {
   }
 
   async #ask(id: NodeId): Promise<void> {
-    const { rpc, time, kind } = this.#options
-    const request = requestOf(kind, emptyBytes)
+    const { rpc, time } = this.#options
     try {
-      const address = utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax })) ?? ''
+      const address = await callNode(rpc, id, this.#method, undefined, responseMsMax)
       this.#told.set(id, { address, untilMs: time.monotonicMs() + toldMsMax })
     } catch (error) {
       // A failed RPC is ignored, because the address also comes by gossip.

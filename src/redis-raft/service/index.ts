@@ -30,7 +30,7 @@
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'
-export { ConsistentRedis } from './consistent-redis.ts'
+export { ConsistentRedis, learnRedisSettings } from './consistent-redis.ts'
 export { Endpoints } from './endpoints.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'
 export { RedisGroup, type RedisGroupOptions, refusalOf } from './redis-group.ts'

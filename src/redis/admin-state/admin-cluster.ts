@@ -4,7 +4,16 @@ import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } fro
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { type UnfinishedChanges, unfinishedPrefix } from '../../cluster/placement/index.ts'
-import { type NodeRpc, type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  type Codec,
+  callNode,
+  encodeJson,
+  type Method,
+  type NodeRpc,
+  type RpcKind,
+  rpcKinds,
+  serve,
+} from '../../cluster/rpc/index.ts'
 import {
   decidesAboutData,
   decodeSettings,
@@ -56,6 +65,7 @@ export const settingsName = 'redis/settings'
 /** The name of the catalog entry that exists while a change of the settings has not reached all groups. */
 export const unfinishedSettingsName: string = `${unfinishedPrefix}${settingsName}`
 
+const stringsCodec: Codec<Strings> = { encode: encodeJson, decode }
 const changeTimeoutMs = 5_000
 const askTimeoutMs = 1_000
 const nodeNumberCount = 2 ** 20
@@ -77,11 +87,17 @@ export function noCluster(): AdminCluster {
 /** Stores the settings in the catalog, and reaches the other nodes by RPC. */
 export class CatalogCluster implements AdminCluster {
   readonly #options: AdminClusterOptions
-  readonly #kind: RpcKind
+  readonly #method: Method<'node', Strings, Strings>
   #settings: Settings | undefined
 
   constructor(options: AdminClusterOptions) {
-    this.#kind = options.kind ?? rpcKinds.redisAdmin
+    this.#method = {
+      kind: options.kind ?? rpcKinds.redisAdmin,
+      target: 'node',
+      idempotency: ([name]) => (name === 'change-settings' ? 'perishable' : 'once'),
+      request: stringsCodec,
+      response: stringsCodec,
+    }
     this.#options = options
   }
 
@@ -93,8 +109,7 @@ export class CatalogCluster implements AdminCluster {
     catalog.onChange((names) => {
       if (names === undefined || names.has(settingsName)) read()
     })
-    rpc.handle(this.#kind, async (bytes) => {
-      const request = decode(bytes.subarray(rpcHeaderBytes))
+    serve(rpc, this.#method, async (request) => {
       const [name, json = ''] = request
       if (name === 'settings') settings.adopt(decodeSettings(utf8Encode(json)))
       else if (name === 'change-settings')
@@ -102,8 +117,8 @@ export class CatalogCluster implements AdminCluster {
           decodeSettings(utf8Encode(json)).values,
           WriteGuard.ofForwarded(this.#options.time),
         )
-      else return encode(await respond(request))
-      return encode([])
+      else return await respond(request)
+      return []
     })
   }
 
@@ -116,10 +131,10 @@ export class CatalogCluster implements AdminCluster {
     const request = ['change-settings', JSON.stringify({ values: changes })]
     for (const id of this.#others()) {
       await guard?.admit()
-      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs, true)) !== undefined) return
+      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
       guard?.delay()
     }
-    throw new QuorateError('no-leader', 'no member has confirmed the change')
+    throw new QuorateError('outcome-unknown', 'no member has confirmed the change')
   }
 
   async askOthers(request: Strings): Promise<readonly Strings[]> {
@@ -165,15 +180,9 @@ export class CatalogCluster implements AdminCluster {
     return nodes.list().ids.filter((id) => id !== self)
   }
 
-  async #ask(
-    id: NodeId,
-    request: Strings,
-    timeoutMs: number,
-    isPerishable = false,
-  ): Promise<Strings | undefined> {
+  async #ask(id: NodeId, request: Strings, timeoutMs: number): Promise<Strings | undefined> {
     try {
-      const bytes = requestOf(this.#kind, encode(request))
-      return decode(await this.#options.rpc.call(id, bytes, { timeoutMs, isSentOnce: true, isPerishable }))
+      return await callNode(this.#options.rpc, id, this.#method, request, timeoutMs)
     } catch (error) {
       if (isQuorateError(error)) return undefined
       throw error
@@ -195,10 +204,6 @@ export function nodeNumbers(ids: readonly NodeId[]): ReadonlyMap<NodeId, number>
     numbers.set(id, ids.length === 1 ? 0 : number)
   }
   return numbers
-}
-
-function encode(strings: Strings): Uint8Array {
-  return utf8Encode(JSON.stringify(strings))
 }
 
 function decode(bytes: Uint8Array): Strings {

@@ -1,7 +1,15 @@
-import { ByteReader, ByteWriter, emptyBytes, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
 import type { ClusterNode, NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  binaryCodec,
+  callNode,
+  emptyCodec,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../../cluster/rpc/index.ts'
 
 export interface IsolationOptions {
   readonly self: NodeId
@@ -14,13 +22,30 @@ export interface IsolationOptions {
 }
 
 const responseMsMax = 1_000
-const idBytes = 8
+
+/** Asks a node with which nodes it is in contact. */
+const listContacts: Method<'node', void, readonly NodeId[]> = {
+  kind: rpcKinds.contacts,
+  target: 'node',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: binaryCodec(
+    (writer, ids) => {
+      for (const id of ids) writer.u64(id)
+    },
+    (reader) => {
+      const ids: NodeId[] = []
+      while (reader.remaining > 0) ids.push(reader.u64())
+      return ids
+    },
+  ),
+}
 
 /**
  * Whether a data node or a role process is cut off: it reaches no other member's replicas of one of its roles.
  *
  * If those members are down, the node is the best that clients have. So it asks a witness whether they run: its main process, or
- * else a voter. The request of that RPC is empty, and its response has the `u64` ids of the witness's contacts.
+ * else a voter.
  */
 export class Isolation {
   readonly #options: IsolationOptions
@@ -31,12 +56,7 @@ export class Isolation {
   constructor(options: IsolationOptions) {
     this.#options = options
     const { rpc, nodes, isInContact } = options
-    rpc.handle(rpcKinds.contacts, () => {
-      const contacts = nodes.all().filter(({ id }) => isInContact(id))
-      const writer = new ByteWriter(idBytes * contacts.length)
-      for (const { id } of contacts) writer.u64(id)
-      return writer.copy()
-    })
+    serve(rpc, listContacts, () => nodes.all().flatMap(({ id }) => (isInContact(id) ? [id] : [])))
   }
 
   /** Why the node cannot serve Kafka and Redis clients, if so. These need the other replicas of its groups, but not the core. */
@@ -74,19 +94,16 @@ export class Isolation {
     const { self, nodes, rpc, isInContact } = this.#options
     const witness =
       nodes.get(self)?.partOf ?? nodes.all().find(({ id, role }) => role === 'voter' && isInContact(id))?.id
-    const contacts = new Set<NodeId>()
+    let contacts: readonly NodeId[] = []
     this.#isAsking = true
     try {
-      const request = requestOf(rpcKinds.contacts, emptyBytes)
-      const bytes =
-        witness === undefined ? emptyBytes : await rpc.call(witness, request, { timeoutMs: responseMsMax })
-      const reader = new ByteReader(bytes)
-      for (let left = bytes.length; left > 0; left -= idBytes) contacts.add(reader.u64())
+      if (witness !== undefined)
+        contacts = await callNode(rpc, witness, listContacts, undefined, responseMsMax)
     } catch (error) {
       // The witness is down or starting, so it vouches for nobody.
       if (!isQuorateError(error)) throw error
     }
     this.#isAsking = false
-    this.#witnessed = contacts
+    this.#witnessed = new Set(contacts)
   }
 }

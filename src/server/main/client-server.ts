@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TlsServer } from '../../base/platform/index.ts'
 import { formatId } from '../../base/util/index.ts'
-import { rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   createClientHandler,
   createReflectionServices,
@@ -85,7 +84,6 @@ export function createClientServer(
     history: monitor.history,
     time,
   })
-  rpc.handle(rpcKinds.report, (request) => histories.respond(request) ?? reports.respond())
   const checkUp = serveCheckups(config, wired, monitor)
   const all = new Map([
     ...etcdServicesOf(wired, downloadsOf(wired), checkUp),

@@ -5,17 +5,24 @@ import {
   type NodeId,
   parseShaped,
   utf8Decode,
-  utf8Encode,
 } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  callNode,
+  emptyCodec,
+  encodeJson,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../../cluster/rpc/index.ts'
 import type { HistoryReport, NodeHistory } from '../console/index.ts'
 import type { History } from './history.ts'
 
 interface HistoryReportsOptions {
   readonly self: NodeId
   readonly nodes: Pick<NodeTable, 'all'>
-  readonly rpc: Pick<NodeRpc, 'call'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly history: Pick<History, 'read'>
   readonly time: Pick<Time, 'monotonicMs'>
 }
@@ -30,25 +37,15 @@ const responseMsMax = 2_000
 /** For this long, all open consoles share the responses to one round of requests. */
 const shareMs = 1_000
 
-/**
- * The histories of all nodes, for the web console. The RPCs are sent only while a console shows charts.
- *
- *   request   u8 version = 1 | u8 kind = 4 | u8 minutes
- *   response  a NodeHistory as JSON.
- */
+/** The histories of all nodes, for the web console. The RPCs are sent only while a console shows charts. */
 export class HistoryReports {
   readonly #options: HistoryReportsOptions
   readonly #latest = new Map<number, { readonly startedMs: number; readonly all: Promise<Response[]> }>()
 
   constructor(options: HistoryReportsOptions) {
     this.#options = options
-  }
-
-  /** Handles the RPC of another node. Undefined: it asks for a report instead. */
-  respond(request: Uint8Array): Uint8Array | undefined {
-    const minutes = request[rpcHeaderBytes]
-    if (minutes === undefined) return undefined
-    return utf8Encode(JSON.stringify(this.#options.history.read(minutes * 60_000)))
+    for (const minutes of [1, 60] as const)
+      serve(options.rpc, historyMethod(minutes), () => options.history.read(minutes * 60_000))
   }
 
   async read(minutes: 1 | 60): Promise<HistoryReport> {
@@ -64,17 +61,28 @@ export class HistoryReports {
     return { nodes: responses.map(({ atMs, ...node }) => ({ ...node, ageMs: time.monotonicMs() - atMs })) }
   }
 
-  async #ask(id: NodeId, name: string, minutes: number): Promise<Response> {
+  async #ask(id: NodeId, name: string, minutes: 1 | 60): Promise<Response> {
     const { self, rpc, history, time } = this.#options
     if (id === self) return { name, history: history.read(minutes * 60_000), atMs: time.monotonicMs() }
     try {
-      const request = requestOf(rpcKinds.report, Uint8Array.of(minutes))
-      const response = await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true })
-      return { name, history: decodeHistory(response), atMs: time.monotonicMs() }
+      const told = await callNode(rpc, id, historyMethod(minutes), undefined, responseMsMax)
+      return { name, history: told, atMs: time.monotonicMs() }
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return { name, atMs: time.monotonicMs() }
     }
+  }
+}
+
+/** Returns the method that reads the last minutes of a node. Their number is its tag. */
+function historyMethod(minutes: 1 | 60): Method<'node', void, NodeHistory> {
+  return {
+    kind: rpcKinds.report,
+    tag: minutes,
+    target: 'node',
+    idempotency: 'once',
+    request: emptyCodec,
+    response: { encode: encodeJson, decode: decodeHistory },
   }
 }
 

@@ -3,6 +3,7 @@ import test from 'node:test'
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { ClusterNode } from '../../cluster/nodes/node-table.ts'
+import { Registry } from '../../cluster/rpc/index.ts'
 import {
   hitPercent,
   lineOf,
@@ -25,19 +26,28 @@ function story() {
   const time = { monotonicMs: () => nowMs, startTimer } as Partial<Time> as Time
   const read = (): Reading =>
     ({ counters: { redisCommands: commands, redisHits: hits }, gauges: {} }) as Reading
-  let far: HistoryReports | undefined
+  let far: Registry | undefined
   const rpc = {
     call: async (_: bigint, request: Uint8Array) => {
       if (far === undefined) throw new QuorateError('timeout', 'it is down')
-      return far.respond(request) as Uint8Array
+      return await far.dispatch(request)
     },
+    handle: () => undefined,
   }
   const nodes = { all: () => [{ id: 2n, name: 'far' } as ClusterNode] }
   const idle = { read: () => ({ measures: [], samples: [] }) }
   const reports = new HistoryReports({ self: 1n, nodes, rpc, history: idle, time })
   const start = (): void => {
     ;[commands, hits] = [0, 0]
-    far = new HistoryReports({ self: 2n, nodes, rpc, history: new History(time, read), time })
+    far = new Registry()
+    const handle = far.handle.bind(far)
+    void new HistoryReports({
+      self: 2n,
+      nodes,
+      rpc: { ...rpc, handle },
+      history: new History(time, read),
+      time,
+    })
   }
   let shown: readonly NodeSamples[] = []
   start()

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { QuorateError } from '../../base/util/index.ts'
+import { Registry } from '../../cluster/rpc/index.ts'
 import type { ServerStatus } from './index.ts'
 import { MemberReports } from './member-reports.ts'
 
@@ -31,6 +32,7 @@ test('members report about themselves, and one that is silent or old is named as
   let nowMs = 0
   const asked: string[] = []
   const member = { name: '', peerUrls: [], clientUrls: [], isLearner: false, promoteWhenReady: false }
+  const registry = new Registry()
   const reports = new MemberReports({
     group: {
       nodeId: 1n,
@@ -42,8 +44,9 @@ test('members report about themselves, and one that is silent or old is named as
         asked.push(`${id} ${Buffer.from(request).toString('hex')}`)
         if (id === 3n) throw new QuorateError('timeout', 'late')
         if (id === 4n) throw new QuorateError('frame-malformed', 'an unknown question')
-        return reports.respond()
+        return await registry.dispatch(request)
       },
+      handle: (key, handler) => registry.handle(key, handler),
     },
     monitor: { status: () => status, keyCount: () => undefined },
     time: { monotonicMs: () => nowMs },

@@ -7,7 +7,15 @@ import {
   parseShaped,
   utf8Decode,
 } from '../../base/util/index.ts'
-import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  callNode,
+  emptyCodec,
+  encodeJson,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../../cluster/rpc/index.ts'
 import type { Group, Member } from '../../replication/groups/index.ts'
 import { isBackupOverdue, type NodeFacts } from '../checkup/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
@@ -18,15 +26,21 @@ type KnownMember = Omit<Member, 'promoteWhenReady'>
 
 export interface MemberReportsOptions {
   readonly group: Pick<Group<unknown>, 'nodeId' | 'clusterId'> & { members(): readonly KnownMember[] }
-  readonly rpc: Pick<NodeRpc, 'call'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly monitor: Pick<ServerMonitor, 'status' | 'keyCount'>
   readonly time: Pick<Time, 'monotonicMs'>
   readonly volume: Pick<Volume, 'read'>
   backup?(): NodeFacts['backup']
 }
 
-const version = 1
-const reportRequest = Uint8Array.of(version, rpcKinds.report)
+const reportMember: Method<'node', void, MemberReport> = {
+  kind: rpcKinds.report,
+  target: 'node',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: { encode: encodeJson, decode: decodeReport },
+}
+
 /** A member without a response by then is shown as unreachable. */
 const responseMsMax = 900
 /** For this long, all open consoles share one report. */
@@ -52,24 +66,14 @@ const reportShape: JsonShape = {
   'backup?': { 'ageSeconds?': 'number' },
 }
 
-/**
- * The status of all members, for the web console. The RPCs are sent only while a console is open. Example of a request in
- * docs/internals/formats/peers.md.
- *
- *   request   u8 version = 1 | u8 kind = 4
- *   response  a MemberReport as JSON
- */
+/** The status of all members, for the web console. The RPCs are sent only while a console is open. */
 export class MemberReports {
   readonly #options: MemberReportsOptions
   #latest: { readonly startedMs: number; readonly report: Promise<ClusterReport> } | undefined
 
   constructor(options: MemberReportsOptions) {
     this.#options = options
-  }
-
-  /** Handles the RPC of another member. */
-  async respond(): Promise<Uint8Array> {
-    return new TextEncoder().encode(JSON.stringify(await this.#own()))
+    serve(options.rpc, reportMember, () => this.#own())
   }
 
   read(): Promise<ClusterReport> {
@@ -107,9 +111,8 @@ export class MemberReports {
     }
   }
 
-  async #ask(id: NodeId): Promise<MemberReport> {
-    const response = await this.#options.rpc.call(id, reportRequest, { timeoutMs: responseMsMax })
-    return decodeReport(response)
+  #ask(id: NodeId): Promise<MemberReport> {
+    return callNode(this.#options.rpc, id, reportMember, undefined, responseMsMax)
   }
 
   async #own(): Promise<MemberReport> {

@@ -1,20 +1,10 @@
 /**
  * The RPC with which a voter gets the facts of one process. It asks through other nodes if it gets no response itself, so a
  * closed port or a cut in one direction is not taken for a node that is down.
- *
- *   request   u8 version = 1 | u8 kind = 32 | nothing, or the id of another process to ask, as 16 hex digits
- *   response  JSON
  */
-import {
-  emptyBytes,
-  formatId,
-  isQuorateError,
-  type NodeId,
-  parseShaped,
-  utf8Decode,
-  utf8Encode,
-} from '../../base/util/index.ts'
-import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+
+import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { callNode, jsonCodec, type Method, rpcKinds, serve, textCodec } from '../../cluster/rpc/index.ts'
 import type { Advertised, CheckedNode, NodeFacts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { AdvertisedPort } from '../redis/index.ts'
@@ -40,24 +30,30 @@ export interface ProcessCheck extends Pick<CheckedNode, 'facts' | 'clock'>, Addr
   readonly isRelayed?: boolean
 }
 
+/** The request is empty, or the id of another process to ask, as 16 hex digits. */
+const readFacts: Method<'node', string, Response> = {
+  kind: rpcKinds.checkup,
+  target: 'node',
+  idempotency: 'safe',
+  request: textCodec,
+  response: jsonCodec('checkup', { facts: { wallMs: 'number' } }),
+}
+
 const responseMsMax = 5_000
 const relayMsMax = 1_000
 
 export function serveProcessChecks(config: ServerConfig, wired: WiredNode, monitor: ServerMonitor): void {
   const { rpc, nodes } = wired.cluster
-  rpc.handle(rpcKinds.checkup, async (request) => {
-    const wanted = utf8Decode(request.subarray(rpcHeaderBytes))
+  serve(rpc, readFacts, async (wanted) => {
     const other = nodes.all().find(({ id }) => formatId(id) === wanted)
-    if (other !== undefined)
-      return await rpc.call(other.id, requestOf(rpcKinds.checkup, emptyBytes), { timeoutMs: responseMsMax })
+    if (other !== undefined) return await callNode(rpc, other.id, readFacts, '', responseMsMax)
     const facts = await nodeFactsOf(config, wired, monitor)
     const unreached = wired.node.peers.unreached(unreachedMsMin).flatMap(({ id, urls, cause }) => {
       const peer = nodes.get(id)
       return peer === undefined ? [] : [{ name: shownName(peer), urls, cause }]
     })
     const id = formatId(wired.node.group.nodeId)
-    const response: Response = { id, facts: { ...facts, unreached }, ...addressesOf(config, wired) }
-    return utf8Encode(JSON.stringify(response))
+    return { id, facts: { ...facts, unreached }, ...addressesOf(config, wired) }
   })
 }
 
@@ -79,14 +75,11 @@ async function ask(
   via: NodeId,
 ): Promise<ProcessCheck> {
   const isDirect = via === id
-  const request = requestOf(rpcKinds.checkup, isDirect ? emptyBytes : utf8Encode(formatId(id)))
+  const wanted = isDirect ? '' : formatId(id)
+  const timeoutMs = responseMsMax + (isDirect ? 0 : relayMsMax)
   const sentMs = time.wallMs()
   try {
-    const bytes = await cluster.rpc.call(via, request, {
-      timeoutMs: responseMsMax + (isDirect ? 0 : relayMsMax),
-    })
-    const shape = { facts: { wallMs: 'number' } } as const
-    const { id: from, ...response } = parseShaped<Response>(utf8Decode(bytes), shape, 'checkup')
+    const { id: from, ...response } = await callNode(cluster.rpc, via, readFacts, wanted, timeoutMs)
     if (!isDirect && from !== formatId(id)) return { facts: 'silent' }
     const { wallMs } = response.facts
     return {

@@ -1,5 +1,5 @@
-import { isQuorateError, type JsonShape, parseShaped, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import { isQuorateError, type JsonShape, parseShaped } from '../../base/util/index.ts'
+import { callNode, type Method, type NodeRpc, rpcKinds, serve, textCodec } from '../../cluster/rpc/index.ts'
 import { mainProcessName } from '../config/index.ts'
 import type { OwnProcess } from '../wiring/index.ts'
 import { type Family, gauge } from './metric-text.ts'
@@ -30,25 +30,25 @@ const familiesShape: JsonShape = {
   families: [{ name: 'string', help: 'string', type: 'string', samples: [{ labels: {}, value: 'string' }] }],
 }
 
-/**
- * The metrics and the status of a member's role processes, which its main process serves with its own.
- *
- *   request   u8 version = 1 | u8 kind = 46 | u8 subject
- *   response  JSON. The values of samples are strings, because JSON has no infinity.
- */
+/** The request is one of `subjects`. The response is JSON, whose samples have strings as values, because JSON has no infinity. */
+const reportProcess: Method<'node', number, string> = {
+  kind: rpcKinds.processReport,
+  target: 'node',
+  idempotency: 'once',
+  request: { encode: (subject) => Uint8Array.of(subject), decode: ([subject = subjects.metrics]) => subject },
+  response: textCodec,
+}
+
+/** The metrics and the status of a member's role processes, which its main process serves with its own. */
 export class ProcessReports {
   readonly #options: ProcessReportsOptions
 
   constructor(options: ProcessReportsOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.processReport, async (request) => {
-      const subject = request[rpcHeaderBytes]
-      if (subject === subjects.status) return utf8Encode(JSON.stringify(options.ownStatus()))
+    serve(options.rpc, reportProcess, async (subject) => {
+      if (subject === subjects.status) return JSON.stringify(options.ownStatus())
       const families = await options.ownFamilies(subject === subjects.metricsForOperators)
-      const text = JSON.stringify({ families }, (_, value) =>
-        typeof value === 'number' ? String(value) : value,
-      )
-      return utf8Encode(text)
+      return JSON.stringify({ families }, (_, value) => (typeof value === 'number' ? String(value) : value))
     })
   }
 
@@ -81,11 +81,10 @@ export class ProcessReports {
 
   #askAll(subject: number): Promise<{ readonly name: string; readonly text: string | undefined }[]> {
     const { rpc, processes } = this.#options
-    const request = requestOf(rpcKinds.processReport, Uint8Array.of(subject))
     const ask = async ({ id }: OwnProcess): Promise<string | undefined> => {
       if (id === undefined) return undefined
       try {
-        return utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true }))
+        return (await callNode(rpc, id, reportProcess, subject, responseMsMax)) || undefined
       } catch (error) {
         if (!isQuorateError(error)) throw error
         return undefined

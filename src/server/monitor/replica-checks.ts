@@ -1,21 +1,21 @@
 // Which replicas could take part in a majority now. Each proves that by a linearizable read.
-import {
-  emptyBytes,
-  formatId,
-  isQuorateError,
-  type NodeId,
-  parseShaped,
-  utf8Decode,
-  utf8Encode,
-} from '../../base/util/index.ts'
-import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+
+import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { callNode, emptyCodec, jsonCodec, type Method, rpcKinds, serve } from '../../cluster/rpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { CheckedReplica } from '../checkup/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 
-/** The response to the RPC, as JSON. Its request is empty. */
 interface Response {
   readonly replicas: readonly CheckedReplica[]
+}
+
+const checkReplicas: Method<'node', void, Response> = {
+  kind: rpcKinds.replicaCheck,
+  target: 'node',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: jsonCodec('check of replicas', { replicas: [{ group: 'number' }] }),
 }
 
 /** The time limit of the read, as for /readyz. */
@@ -23,15 +23,14 @@ const readMsMax = 2_000
 const responseMsMax = 5_000
 
 export function serveReplicaChecks(wired: WiredNode): void {
-  wired.cluster.rpc.handle(rpcKinds.replicaCheck, async () => {
+  serve(wired.cluster.rpc, checkReplicas, async () => {
     const first = wired.isDataMember ? [] : [{ number: 0, group: wired.node.group }]
     const checks = [...first, ...wired.cluster.replicas.all].map(({ number, group }) =>
       check(wired, number, group),
     )
     const [ofProcesses, checked] = await Promise.all([wired.processes.check(), Promise.all(checks)])
     const sickness = ofProcesses ?? (wired.degradation.causes.join(', ') || undefined)
-    const replicas = checked.map((replica) => ({ ...replica, sickness }))
-    return utf8Encode(JSON.stringify({ replicas } satisfies Response))
+    return { replicas: checked.map((replica) => ({ ...replica, sickness })) }
   })
 }
 
@@ -43,9 +42,7 @@ export async function replicasOf(wired: WiredNode, member: NodeId): Promise<Chec
 
 async function ask({ cluster }: WiredNode, id: NodeId): Promise<Response | undefined> {
   try {
-    const request = requestOf(rpcKinds.replicaCheck, emptyBytes)
-    const bytes = await cluster.rpc.call(id, request, { timeoutMs: responseMsMax })
-    return parseShaped<Response>(utf8Decode(bytes), { replicas: [{ group: 'number' }] }, 'check of replicas')
+    return await callNode(cluster.rpc, id, checkReplicas, undefined, responseMsMax)
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return undefined

@@ -10,7 +10,7 @@ import { isQuorateError, type NodeId, noNode, SeededRandom } from '../../base/ut
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
-import { rpcKinds } from '../../cluster/rpc/index.ts'
+import { callNode, serve } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { databaseCount } from '../../redis/commands/index.ts'
 import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
@@ -24,7 +24,7 @@ import { type BackupMessage, backUpRedis } from './backup.ts'
 import { Converter } from './converter.ts'
 import { FencedStore } from './fenced-store.ts'
 import { withFlushAll } from './flush-all.ts'
-import { askNode, recordMsMax } from './mode-calls.ts'
+import { askAboutMode, recordMsMax } from './mode-calls.ts'
 import { ModeKeeper, readMarks, type StartMarks } from './mode-keeper.ts'
 import {
   catchUpShards,
@@ -163,7 +163,7 @@ export class Databases {
   start(): void {
     const { rpc } = this.#options
     this.replica.handleRpcs()
-    rpc.handle(rpcKinds.redisMode, (bytes) => this.#keeper.handle(bytes))
+    serve(rpc, askAboutMode, (request) => this.#keeper.respond(request))
     // The old replica is opened to retire it. No RPC will open it, and the log of a group that does not run is never released.
     if (this.#hasOldLog && this.#keeper.isConsistent) void this.replica.open()
     this.#markIfConsistent()
@@ -313,7 +313,7 @@ export class Databases {
     const { leader } = consistent.routes.location
     if (!mayPassOn || leader === noNode || leader === consistent.routes.self)
       return 'waits for a leader of the consistent databases'
-    return (await askNode(this.#options.rpc, leader, 'attempt', recordMsMax)).progress ?? ''
+    return (await callNode(this.#options.rpc, leader, askAboutMode, 'attempt', recordMsMax)).progress ?? ''
   }
 
   /** Leaves a mark for the supervisor's next start. If that fails, the Redis port merely stays in the main process. */

@@ -1,9 +1,10 @@
 import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import { callNode, type Method, type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   decodeModeRecord,
+  decodeModeRequest,
   decodeModeResponse,
   encodeModeMessage,
   type ModeRecord,
@@ -17,21 +18,18 @@ import {
 export const recordMsMax = 5_000
 export const surveyMsMax = 2_000
 
+export const askAboutMode: Method<'node', ModeRequest, ModeResponse> = {
+  kind: rpcKinds.redisMode,
+  target: 'node',
+  idempotency: 'idempotent',
+  request: { encode: encodeModeMessage, decode: decodeModeRequest },
+  response: { encode: encodeModeMessage, decode: decodeModeResponse },
+}
+
 /** The record as far as this node has applied the catalog. `version` is 0 without one. */
 export function readRecord(catalog: Catalog): { readonly record: ModeRecord; readonly version: number } {
   const entry = catalog.get(modeRecordName)
   return { record: decodeModeRecord(entry?.value), version: entry?.version ?? 0 }
-}
-
-/** `to` may be this node. Errors: those of `NodeRpc.call`. */
-export async function askNode(
-  rpc: NodeRpc,
-  to: NodeId,
-  request: ModeRequest,
-  timeoutMs: number,
-): Promise<ModeResponse> {
-  const bytes = requestOf(rpcKinds.redisMode, encodeModeMessage(request))
-  return decodeModeResponse(await rpc.call(to, bytes, { timeoutMs }))
 }
 
 /** Asks these nodes at the same time. */
@@ -44,7 +42,7 @@ export function askNodes(
   const ask = async (id: NodeId): Promise<SurveyedNode> => ({
     name: nodes.get(id)?.name || formatId(id),
     isVoter: nodes.get(id)?.role === 'voter',
-    response: await askNode(rpc, id, request, timeoutMs).catch(describeFailure),
+    response: await callNode(rpc, id, askAboutMode, request, timeoutMs).catch(describeFailure),
   })
   return Promise.all(ids.map(ask))
 }

@@ -1,13 +1,11 @@
 import { type Disk, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
-import { rpcHeaderBytes } from '../../cluster/rpc/index.ts'
+import { callNode } from '../../cluster/rpc/index.ts'
 import type { RedisData } from '../../redis-leaderless/service/index.ts'
 import { clearMark, hasMark, localGroupFirst, setMark } from '../../replication/groups/index.ts'
 import {
   contradictionOf,
-  decodeModeRequest,
-  encodeModeMessage,
   type Fence,
   fenceAtStart,
   type ModeRecord,
@@ -17,7 +15,7 @@ import {
   modeRecordName,
   type RedisMode,
 } from '../redis-mode/index.ts'
-import { askNode, readRecord, recordMsMax } from './mode-calls.ts'
+import { askAboutMode, readRecord, recordMsMax } from './mode-calls.ts'
 import { decideMode, respondToSurvey, type SurveyOptions } from './mode-survey.ts'
 
 interface ModeKeeperOptions extends SurveyOptions {
@@ -159,12 +157,8 @@ export class ModeKeeper {
     timer.cancel()
   }
 
-  /** Handles an RPC. Its errors are QuorateErrors. */
-  async handle(bytes: Uint8Array): Promise<Uint8Array> {
-    return encodeModeMessage(await this.#respond(decodeModeRequest(bytes.subarray(rpcHeaderBytes))))
-  }
-
-  async #respond(request: ModeRequest): Promise<ModeResponse> {
+  /** Handles `askAboutMode`. Its errors are QuorateErrors. */
+  async respond(request: ModeRequest): Promise<ModeResponse> {
     const { redisMode: flag, replica, convert } = this.#options
     if (request === 'read') return { record: await this.#readLinearizable() }
     if (request === 'convert' || request === 'attempt')
@@ -299,12 +293,12 @@ export class ModeKeeper {
   /** A data member asks the core nodes in turn. */
   async #askCore(request: 'read' | 'convert'): Promise<ModeResponse> {
     const { nodes, rpc, isDataMember } = this.#options
-    if (!isDataMember) return this.#respond(request)
+    if (!isDataMember) return this.respond(request)
     const core: readonly NodeId[] = nodes.all().flatMap(({ id, role }) => (role === 'data' ? [] : [id]))
     let failure: unknown = new QuorateError('no-leader', 'no member with a vote is known')
     for (const id of core) {
       try {
-        return await askNode(rpc, id, request, recordMsMax)
+        return await callNode(rpc, id, askAboutMode, request, recordMsMax)
       } catch (error) {
         if (!isQuorateError(error)) throw error
         failure = error

@@ -1,8 +1,24 @@
-import { emptyBytes, isQuorateError } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  booleanCodec,
+  emptyCodec,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../../cluster/rpc/index.ts'
 
 const spaceTimeoutMs = 500
+
+/** Asks a voter whether the cluster refuses writes to keys for lack of space. */
+const isCoreFull: Method<'voter', void, boolean> = {
+  kind: rpcKinds.coreSpace,
+  target: 'voter',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: booleanCodec,
+}
 
 /** On a data node, whose own group 0 is private: the health of the voters to which it forwards etcd calls. */
 export class CoreHealth {
@@ -28,18 +44,17 @@ export class CoreHealth {
 
   /** Whether the voters refuse writes for lack of space. A voter that is silent does not count. */
   async isFull(): Promise<boolean> {
-    const request = requestOf(rpcKinds.coreSpace, emptyBytes)
     const responses = this.#core.reachable().map((id) =>
-      this.#core.at(id, request, spaceTimeoutMs).catch((error: unknown) => {
+      this.#core.at(id, isCoreFull, undefined, spaceTimeoutMs).catch((error: unknown) => {
         if (!isQuorateError(error)) throw error
-        return emptyBytes
+        return false
       }),
     )
-    return (await Promise.all(responses)).some(([isFull]) => isFull === 1)
+    return (await Promise.all(responses)).includes(true)
   }
 }
 
-/** On a voter: responds to `CoreHealth.isFull` with one byte. */
+/** On a voter: responds to `CoreHealth.isFull`. */
 export function serveCoreSpace(rpc: Pick<NodeRpc, 'handle'>, isFull: () => boolean): void {
-  rpc.handle(rpcKinds.coreSpace, () => Uint8Array.of(isFull() ? 1 : 0))
+  serve(rpc, isCoreFull, isFull)
 }

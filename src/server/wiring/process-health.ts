@@ -1,6 +1,14 @@
-import { emptyBytes, isQuorateError, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import {
+  callNode,
+  emptyCodec,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+  textCodec,
+} from '../../cluster/rpc/index.ts'
 
 interface ProcessHealthOptions {
   readonly self: NodeId
@@ -21,16 +29,24 @@ export interface OwnProcess {
 
 /** The check of a replica takes up to two seconds, and a script can delay its start. */
 const responseMsMax = 3_000
-const request = requestOf(rpcKinds.processHealth, emptyBytes)
 
-/** How the role processes of this member are. The request of the RPC is empty, and its response is a problem or empty. */
+/** Asks a role process why it cannot serve its clients. The response is empty if it can. */
+const askForProblem: Method<'node', void, string> = {
+  kind: rpcKinds.processHealth,
+  target: 'node',
+  idempotency: 'once',
+  request: emptyCodec,
+  response: textCodec,
+}
+
+/** How the role processes of this member are. */
 export class ProcessHealth {
   readonly #options: ProcessHealthOptions
   #pending: Promise<string | undefined> | undefined
 
   constructor(options: ProcessHealthOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.processHealth, async () => utf8Encode((await options.ownProblem()) ?? ''))
+    serve(options.rpc, askForProblem, async () => (await options.ownProblem()) ?? '')
   }
 
   /** The wanted role processes, and then the retired ones, which may still hold the only copy of a group. */
@@ -68,7 +84,7 @@ export class ProcessHealth {
     if (id === undefined) return notJoined(name)
     if (!isConnected(id)) return notRunning(name)
     try {
-      const problem = utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true }))
+      const problem = await callNode(rpc, id, askForProblem, undefined, responseMsMax)
       return problem ? `the process ${name}: ${problem}` : undefined
     } catch (error) {
       if (!isQuorateError(error)) throw error

@@ -38,7 +38,7 @@ export function localCoordination(
     logger: silentLogger,
     traffic: new Traffic(),
     coordinators: new Coordinators({ get: () => undefined }, local),
-    calls: { handle: () => undefined, call: () => assert.fail('local groups need no calls') },
+    calls: { serve: () => undefined, call: () => assert.fail('local groups need no calls') },
     local,
     replicas: () => [],
     isEverywhere: () => true,

@@ -1,14 +1,21 @@
 import {
-  ByteReader,
-  ByteWriter,
+  type ByteReader,
+  type ByteWriter,
   formatId,
   hexFromBytes,
   type NodeId,
   QuorateError,
-  utf8Encode,
 } from '../../../base/util/index.ts'
 import { arrayOf, objectOf } from '../../../cluster/catalog/index.ts'
-import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../../cluster/rpc/index.ts'
+import {
+  binaryCodec,
+  callNode,
+  encodeJson,
+  type Method,
+  type NodeRpc,
+  rpcKinds,
+  serve,
+} from '../../../cluster/rpc/index.ts'
 import type { BackupRow, PartitionRow } from '../../backup/index.ts'
 import { lastOffsetOf } from '../../codec/index.ts'
 import type { PartitionName } from '../../state/index.ts'
@@ -72,14 +79,21 @@ interface ReadCondition extends Reader {
   readonly files: readonly unknown[]
 }
 
+/** A read of a partition. Without one, the request only prolongs the local hold of its reader. */
+type ReadRequest = Reader | (ReadCondition & BackupRange & { readonly name: PartitionName })
+
+/** The request is JSON. The response is `varint start | varint next | sized batch*`, or empty if nothing was read. */
+const readForBackup: Method<'node', ReadRequest, BackupPart | undefined> = {
+  kind: rpcKinds.topicBackup,
+  target: 'node',
+  idempotency: 'safe',
+  request: { encode: encodeJson, decode: decodeReadRequest },
+  response: binaryCodec(writePart, readPart),
+}
+
 const readTimeoutMs = 10_000
 
-/**
- * The replicas that backups read, on this node and on others.
- *
- * Shape of a request: JSON with `name`, the range and the condition, or only the reader to prolong its local hold.
- * Shape of a response: `varint start | varint next | sized batch*`.
- */
+/** The replicas that backups read, on this node and on others. */
 export class BackupSource {
   /**
    * Describes partitions with everything that was acknowledged before the call, and makes sure that a hold protects the replica
@@ -109,17 +123,20 @@ export class BackupSource {
       const { log } = this.#withFiles(replica)
       return { index: log.appliedIndex, term: log.appliedTerm }
     })
-    rpc.handle(rpcKinds.topicBackup, (request) => this.#serve(request))
+    serve(rpc, readForBackup, (request) => {
+      holds.prolong(request)
+      return 'name' in request ? this.#readHere(request.name, request, request) : undefined
+    })
   }
 
-  /** Prolongs the local hold on that node, if there is one. Errors: those of `NodeRpc.call`. */
+  /** Prolongs the local hold on that node, if there is one. Errors: those of `callNode`. */
   async prolong(node: NodeId, reader: Reader): Promise<void> {
     if (node === this.#options.self) this.#options.holds.prolong(reader)
-    else await this.#call(node, reader)
+    else await callNode(this.#options.rpc, node, readForBackup, reader, readTimeoutMs)
   }
 
   /**
-   * Reads batches from the replica on `node`. Errors: those of `PartitionGroup.read` and `NodeRpc.call`; `leader-changed` if the
+   * Reads batches from the replica on `node`. Errors: those of `PartitionGroup.read` and `callNode`; `leader-changed` if the
    * node fails the condition, or does not have all records up to `end`.
    */
   async read(
@@ -129,30 +146,10 @@ export class BackupSource {
     condition: ReadCondition,
   ): Promise<BackupPart> {
     if (node === this.#options.self) return await this.#readHere(name, range, condition)
-    const reader = new ByteReader(await this.#call(node, { name, ...range, ...condition }))
-    const [start, next] = [reader.varint(), reader.varint()]
-    const batches: Uint8Array[] = []
-    while (reader.remaining > 0) batches.push(reader.sized())
-    return { start, next, batches }
-  }
-
-  #call(node: NodeId, body: object): Promise<Uint8Array> {
-    const request = requestOf(rpcKinds.topicBackup, utf8Encode(JSON.stringify(body)))
-    return this.#options.rpc.call(node, request, { timeoutMs: readTimeoutMs })
-  }
-
-  async #serve(request: Uint8Array): Promise<Uint8Array> {
-    const { name, offset, end, bytesMax, files, hold, increment } = objectOf(request.subarray(rpcHeaderBytes))
-    const reader = { hold: textOf(hold), increment: textOf(increment) }
-    this.#options.holds.prolong(reader)
-    const writer = new ByteWriter(16)
-    if (typeof name !== 'string') return writer.view()
-    const range = { offset: Number(offset), end: Number(end), bytesMax: Number(bytesMax) }
-    const { start, next, batches } = await this.#readHere(name, range, { ...reader, files: arrayOf(files) })
-    writer.varint(start)
-    writer.varint(next)
-    for (const batch of batches) writer.sized(batch)
-    return writer.view()
+    const request = { name, ...range, ...condition }
+    const part = await callNode(this.#options.rpc, node, readForBackup, request, readTimeoutMs)
+    if (part === undefined) throw new QuorateError('frame-malformed', 'the response to a read is empty')
+    return part
   }
 
   #withFiles({ log }: Replica): PartitionGroup {
@@ -263,4 +260,27 @@ function savedPartition(
     }),
   )
   return { row, shares, files: compactedFiles(group, name), bounds: boundsOf(group, name) }
+}
+
+function decodeReadRequest(bytes: Uint8Array): ReadRequest {
+  const { name, offset, end, bytesMax, files, hold, increment } = objectOf(bytes)
+  const reader = { hold: textOf(hold), increment: textOf(increment) }
+  if (typeof name !== 'string') return reader
+  const range = { offset: Number(offset), end: Number(end), bytesMax: Number(bytesMax) }
+  return { ...reader, ...range, name, files: arrayOf(files) }
+}
+
+function writePart(writer: ByteWriter, part: BackupPart | undefined): void {
+  if (part === undefined) return
+  writer.varint(part.start)
+  writer.varint(part.next)
+  for (const batch of part.batches) writer.sized(batch)
+}
+
+function readPart(reader: ByteReader): BackupPart | undefined {
+  if (reader.remaining === 0) return undefined
+  const [start, next] = [reader.varint(), reader.varint()]
+  const batches: Uint8Array[] = []
+  while (reader.remaining > 0) batches.push(reader.sized())
+  return { start, next, batches }
 }

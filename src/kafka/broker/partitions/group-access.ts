@@ -1,14 +1,7 @@
 import { sleep, type Time } from '../../../base/io/index.ts'
-import {
-  assert,
-  ByteReader,
-  ByteWriter,
-  isQuorateError,
-  QuorateError,
-  utf8Decode,
-  utf8Encode,
-} from '../../../base/util/index.ts'
-import { type GroupCalls, groupCallKinds } from '../../../cluster/placement/index.ts'
+import { isQuorateError, QuorateError, utf8Decode, utf8Encode } from '../../../base/util/index.ts'
+import type { GroupCalls } from '../../../cluster/placement/index.ts'
+import { binaryCodec, groupCallTags, jsonCodec, type Method, rpcKinds } from '../../../cluster/rpc/index.ts'
 import {
   decodeEventCommand,
   type EventCommand,
@@ -35,7 +28,7 @@ export type Replica = Pick<
 
 export interface GroupAccessOptions {
   readonly time: Time
-  readonly calls: Pick<GroupCalls, 'call' | 'handle'>
+  readonly calls: Pick<GroupCalls, 'call' | 'serve'>
   local(number: number): Replica | undefined
   /** Whether the group is not placed, so that every member of group 0 runs it, and this node is such a member. */
   isEverywhere(number: number): boolean
@@ -43,7 +36,7 @@ export interface GroupAccessOptions {
   groupOf(partition: PartitionName): number | undefined
 }
 
-/** The handler of a call. Requests and responses travel as JSON. It may run more than once for one call. */
+/** The handler of a call. Requests and responses travel as JSON. It must be idempotent. */
 type Run<Request, Response> = (
   replica: Replica,
   request: Request,
@@ -94,7 +87,35 @@ type CallName =
   | 'records'
   | 'awaitEnds'
 
-type Reply = { readonly value: unknown } | { readonly moved: string }
+/**
+ * The response of a handler, or the message of its `not-leader` if the leader has given something away. That is sent as a value,
+ * because after the error the caller would ask the same group again.
+ */
+type Reply<Response> = { readonly value: Response } | { readonly moved: string }
+
+type PartitionMethod<Request, Response> = Method<'leader', Request, Reply<Response>>
+
+interface Proposal {
+  readonly command: EventCommand
+  /** The kind of result that the caller expects. */
+  readonly kind: EventResult['kind']
+}
+
+const proposeCommand: PartitionMethod<Proposal, EventResult> = {
+  ...idempotentJsonMethod<Proposal, EventResult>('propose'),
+  idempotency: ({ command }) =>
+    command.kind === 'append' || command.kind === 'saveShare' ? 'once' : 'idempotent',
+  request: binaryCodec(
+    (writer, { command, kind }) => {
+      writer.sized(utf8Encode(kind))
+      writer.raw(encodeEventCommand(command))
+    },
+    (reader) => ({
+      kind: utf8Decode(reader.sized()) as EventResult['kind'],
+      command: decodeEventCommand(reader.raw(reader.remaining)).command,
+    }),
+  ),
+}
 
 /** One call names at most this many partitions. */
 const partitionsMax = 1_000
@@ -104,22 +125,15 @@ const movedRetryMs = 50
 /**
  * Partition groups, here or elsewhere. A group that is not placed is used through its local replica, because other members may
  * run a release without calls. Any other is used at its leader, because a replica that joins or leaves may be far behind.
- *
- * Shape of a call: `sized name | JSON`, or `sized "propose" | sized kind of the result | command`. Its response is JSON.
  */
 export class GroupAccess {
   readonly #options: GroupAccessOptions
-  readonly #handlers = new Map<string, Run<Uint8Array, unknown>>()
 
   constructor(options: GroupAccessOptions) {
     this.#options = options
-    this.#handlers.set('propose', (replica, body, timeoutMs) => {
-      const reader = new ByteReader(body)
-      const kind = utf8Decode(reader.sized()) as EventResult['kind']
-      const { command } = decodeEventCommand(reader.raw(reader.remaining))
-      return replica.propose(command, kind, timeoutMs)
-    })
-    options.calls.handle(groupCallKinds.partitionGroup, (...call) => this.#serve(...call))
+    this.#serve(proposeCommand, (replica, { command, kind }, timeoutMs) =>
+      replica.propose(command, kind, timeoutMs),
+    )
   }
 
   /** Returns this node's replica of a group, which may lag. */
@@ -154,9 +168,7 @@ export class GroupAccess {
   ): Promise<Extract<EventResult, { kind: Kind }>> {
     const near = this.#nearUnlessPlaced(number)
     if (near !== undefined) return await near.propose(command, kind, timeoutMs)
-    const body = named(kind, encodeEventCommand(command))
-    const isIdempotent = command.kind !== 'append' && command.kind !== 'saveShare'
-    const result = await this.#call(number, named('propose', body), { timeoutMs, isIdempotent })
+    const result = await this.#call(number, proposeCommand, { command, kind }, timeoutMs)
     return result as Extract<EventResult, { kind: Kind }>
   }
 
@@ -173,13 +185,12 @@ export class GroupAccess {
 
   /** Like `define`, for a handler that needs the leader. */
   defineAtLeader<Request, Response>(name: CallName, run: Run<Request, Response>): Ask<Request, Response> {
-    assert(!this.#handlers.has(name), 'a call has one definition')
-    this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Request, timeoutMs))
+    const method = idempotentJsonMethod<Request, Response>(name)
+    this.#serve(method, run)
     return async (number, request, timeoutMs) => {
       const local = this.local(number)
       if (local?.isReady === true) return await run(local, request, timeoutMs)
-      const encoded = named(name, utf8Encode(JSON.stringify(request)))
-      return (await this.#call(number, encoded, { timeoutMs, isIdempotent: true })) as Response
+      return await this.#call(number, method, request, timeoutMs)
     }
   }
 
@@ -231,35 +242,29 @@ export class GroupAccess {
     return near
   }
 
-  async #call(
+  async #call<Request, Response>(
     number: number,
-    request: Uint8Array,
-    options: Parameters<GroupCalls['call']>[3],
-  ): Promise<unknown> {
-    const { calls } = this.#options
-    const reply = parse(await calls.call(number, groupCallKinds.partitionGroup, request, options)) as Reply
+    method: PartitionMethod<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response> {
+    const reply = await this.#options.calls.call(number, method, request, timeoutMs)
     if ('moved' in reply) throw new QuorateError('not-leader', reply.moved)
     return reply.value
   }
 
-  async #serve(number: number, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const reader = new ByteReader(request)
-    const name = utf8Decode(reader.sized()) ?? ''
-    const handler = this.#handlers.get(name)
-    if (handler === undefined) throw new QuorateError('unimplemented', `this version has no call "${name}"`)
-    const replica = this.local(number)
-    if (replica?.isReady !== true)
-      throw new QuorateError('not-leader', `this node does not lead partition group ${number}`)
-    let reply: Reply
-    try {
-      reply = { value: await handler(replica, reader.raw(reader.remaining), timeoutMs) }
-    } catch (error) {
-      // The leader has given something away. That is sent as a value, because after `not-leader` the caller would ask the same
-      // group again.
-      if (!isQuorateError(error, 'not-leader') || !replica.isReady) throw error
-      reply = { moved: error.message }
-    }
-    return utf8Encode(JSON.stringify(reply))
+  #serve<Request, Response>(method: PartitionMethod<Request, Response>, run: Run<Request, Response>): void {
+    this.#options.calls.serve(method, async (request, { group, timeoutMs }) => {
+      const replica = this.local(group)
+      if (replica?.isReady !== true)
+        throw new QuorateError('not-leader', `this node does not lead partition group ${group}`)
+      try {
+        return { value: await run(replica, request, timeoutMs) }
+      } catch (error) {
+        if (!isQuorateError(error, 'not-leader') || !replica.isReady) throw error
+        return { moved: error.message }
+      }
+    })
   }
 }
 
@@ -270,17 +275,14 @@ export function requirePartitions({ log, number }: Replica, partitions: readonly
     throw new QuorateError('not-leader', `partition group ${number} has given away ${given}`)
 }
 
-function named(name: string, body: Uint8Array): Uint8Array {
-  const writer = new ByteWriter(32 + body.length)
-  writer.sized(utf8Encode(name))
-  writer.raw(body)
-  return writer.view()
-}
-
-function parse(json: Uint8Array): unknown {
-  try {
-    return JSON.parse(utf8Decode(json) ?? '')
-  } catch {
-    throw new QuorateError('frame-malformed', 'a call to a partition group has no valid JSON')
+function idempotentJsonMethod<Request, Response>(name: CallName): PartitionMethod<Request, Response> {
+  return {
+    kind: rpcKinds.groupCall,
+    tag: groupCallTags.partitionGroup,
+    name,
+    target: 'leader',
+    idempotency: 'idempotent',
+    request: jsonCodec(`the request "${name}"`),
+    response: jsonCodec(`the response to "${name}"`),
   }
 }

@@ -1,21 +1,10 @@
 import type { Logger } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
-import {
-  ByteReader,
-  ByteWriter,
-  emptyBytes,
-  isQuorateError,
-  present,
-  QuorateError,
-} from '../../../base/util/index.ts'
+import { isQuorateError, type NodeId, present, QuorateError } from '../../../base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../../cluster/catalog/index.ts'
 import { movedTo, type PlacementControl } from '../../../cluster/controller/index.ts'
-import {
-  groupCallKinds,
-  type Placement,
-  type PlacementServices,
-  placementChange,
-} from '../../../cluster/placement/index.ts'
+import { type Placement, type PlacementServices, placementChange } from '../../../cluster/placement/index.ts'
+import { binaryCodec, emptyCodec, groupCallTags, type Method, rpcKinds } from '../../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../../replication/groups/index.ts'
 import {
   type Assignments,
@@ -55,6 +44,19 @@ interface Moving extends MovingPartition {
   readonly partition: number
 }
 
+/** Asks the leader of a group to hand over to the given node. */
+const transferLeadership: Method<'leader', NodeId, void> = {
+  kind: rpcKinds.groupCall,
+  tag: groupCallTags.transferLeadership,
+  target: 'leader',
+  idempotency: 'idempotent',
+  request: binaryCodec(
+    (writer, id) => writer.u64(id),
+    (reader) => reader.u64(),
+  ),
+  response: emptyCodec,
+}
+
 const stepTimeoutMs = 5_000
 /** One step changes at most this many topics: a commit changes at most 1,000 entries, and each may be large. */
 const topicsPerStepMax = 50
@@ -69,10 +71,9 @@ export class Reassignments implements ReassignmentStore {
 
   constructor(options: ReassignmentsOptions) {
     this.#options = options
-    options.calls.handle(groupCallKinds.transferLeadership, async (number, body, timeoutMs) => {
+    options.calls.serve(transferLeadership, async (successor, { group: number, timeoutMs }) => {
       const { group } = present(options.replicas.get(number), 'a call reaches a leader')
-      await group.transferLeadership(new ByteReader(body).u64(), { timeoutMs })
-      return emptyBytes
+      await group.transferLeadership(successor, { timeoutMs })
     })
   }
 
@@ -97,10 +98,7 @@ export class Reassignments implements ReassignmentStore {
 
   async elect(topic: Topic, partition: number, broker: number, timeoutMs: number): Promise<void> {
     const { calls, view } = this.#options
-    const body = new ByteWriter()
-    body.u64(view.memberOf(broker) ?? 0n)
-    const options = { timeoutMs, isIdempotent: true }
-    await calls.call(groupOf(topic, partition), groupCallKinds.transferLeadership, body.view(), options)
+    await calls.call(groupOf(topic, partition), transferLeadership, view.memberOf(broker) ?? 0n, timeoutMs)
   }
 
   /**
