@@ -2,7 +2,8 @@
  * A replica must not expire keys itself: a command that is still on its way may extend the TTL, or read the key. The source sends
  * a DEL when it is time. So the import *holds* each expiry while it follows, by adding a constant, and subtracts that at the end.
  */
-import type { Answer, Command } from '../shared/redis-connection.ts'
+import type { Answer } from '../shared/redis-answer.ts'
+import type { Command } from '../shared/redis-connection.ts'
 import { databaseCount, type Target } from './target.ts'
 
 /** Held expiries lie in [shift, heldEnd): the years 3085 to 3642. That is below Redis' limit for fields, 2^46. */

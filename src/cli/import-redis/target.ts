@@ -1,6 +1,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { shownText } from '../shared/key-arguments.ts'
-import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
+import type { Answer } from '../shared/redis-answer.ts'
+import { type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 
 export const databaseCount = 16
 /** A batch is sent when it has this many bytes. At most two batches are in flight. */

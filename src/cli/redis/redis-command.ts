@@ -9,7 +9,8 @@ import { connectionHelp } from '../shared/connection-help.ts'
 import { linesOf, readInput } from '../shared/input-text.ts'
 import { onStop, printJson } from '../shared/output.ts'
 import { findRedis } from '../shared/redis-address.ts'
-import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
+import type { Answer } from '../shared/redis-answer.ts'
+import { type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 import { bytesOf, errorText, isList, replyJson, replyLines } from './reply-text.ts'
 
 export const redisHelp: string = `Runs commands of Redis.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Answer } from '../shared/redis-connection.ts'
+import type { Answer } from '../shared/redis-answer.ts'
 import { replyJson, replyLines } from './reply-text.ts'
 
 const mapOf = (...pairs: [Answer, Answer][]): Answer => ({ pairs })

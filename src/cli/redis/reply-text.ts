@@ -2,7 +2,7 @@
 
 import { shownText } from '../../base/terminal/index.ts'
 import { utf8Decode } from '../../base/util/index.ts'
-import type { Answer } from '../shared/redis-connection.ts'
+import type { Answer } from '../shared/redis-answer.ts'
 
 /** Formats a reply with one item or field a line, and control characters escaped. A nested flat list is one line with tabs. */
 export function replyLines(answer: Answer): readonly string[] {

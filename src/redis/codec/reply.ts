@@ -108,7 +108,7 @@ export function headOf(type: string, items: readonly Reply[]): string {
   return `${type}${type === '%' ? items.length / 2 : items.length}\r\n`
 }
 
-function isList(reply: Reply): reply is readonly Reply[] {
+export function isList(reply: Reply): reply is readonly Reply[] {
   return Array.isArray(reply)
 }
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
-import { type LocalReply, RequestLimit, readReply, requestText } from '../../server/main/index.ts'
+import { type RedisReply, ReplyReader, RequestLimit, requestText } from '../../server/main/index.ts'
 import { type Login, passwordOf } from './credentials.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
 import { type Discovery, findAddresses, type ServedAddress } from './discovery.ts'
@@ -38,7 +38,7 @@ export class RemoteRedis {
   }
 
   /** A read is retried at other nodes. `signal` ends the request. Errors: `connection-lost`, `connect-failed`, `overloaded`. */
-  async run(words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
+  async run(words: readonly string[], signal: AbortSignal): Promise<RedisReply> {
     await this.#limit.acquire()
     try {
       for (let retries = words[0] === 'VGET' ? 2 : 0; ; retries--) {
@@ -137,16 +137,16 @@ export class RemoteRedis {
   }
 }
 
-function isLoginMissing(reply: LocalReply): boolean {
+function isLoginMissing(reply: RedisReply): boolean {
   return typeof reply === 'object' && reply !== null && 'error' in reply && reply.error.startsWith('NOAUTH')
 }
 
 const addressOf = new WeakMap<Socket, ServedAddress>()
 
 /** Sends one request and returns its reply. After the error `connection-lost`, the socket is destroyed. */
-function exchange(socket: Socket, words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
-  const { promise, resolve, reject } = Promise.withResolvers<LocalReply>()
-  let received = ''
+function exchange(socket: Socket, words: readonly string[], signal: AbortSignal): Promise<RedisReply> {
+  const { promise, resolve, reject } = Promise.withResolvers<RedisReply>()
+  const reader = new ReplyReader()
   const fail = (problem: string): void => {
     socket.destroy()
     reject(new QuorateError('connection-lost', `${addressOf.get(socket)?.url}: ${problem}`))
@@ -154,9 +154,9 @@ function exchange(socket: Socket, words: readonly string[], signal: AbortSignal)
   const end = (): void => fail('the connection ended before the reply')
   const receive = (text: string): void => {
     try {
-      received += text
-      const read = readReply(received, 0)
-      if (read !== undefined) resolve(read.reply)
+      reader.add(text)
+      const reply = reader.next()
+      if (reply !== undefined) resolve(reply)
     } catch (error) {
       if (!isQuorateError(error)) throw error
       fail(error.message)

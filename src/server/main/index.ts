@@ -46,7 +46,7 @@ export {
 } from '../config/index.ts'
 export { processMemoryBytes } from '../gauges/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
-export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
+export { type RedisReply, ReplyReader, RequestLimit, requestText } from '../redis/index.ts'
 export { etcdVersion, type StopStep, stopSteps } from '../wiring/index.ts'
 export { checkFiles } from './check-files.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'

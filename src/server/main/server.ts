@@ -24,7 +24,7 @@ import {
   ServerMonitor,
   withStopProbe,
 } from '../monitor/index.ts'
-import type { LocalReply } from '../redis/index.ts'
+import type { RedisReply } from '../redis/index.ts'
 import { clientHostsOf, createTlsServer } from '../tls/index.ts'
 import {
   budgetClusterOf,
@@ -73,7 +73,7 @@ export interface Server {
   readonly transact: TransactRecords
   readonly jobs: JobService
   /** Runs a request as a Redis client that needs no permission. It also works without an address for such clients. */
-  runRedis(args: readonly string[], signal: AbortSignal): Promise<LocalReply>
+  runRedis(args: readonly string[], signal: AbortSignal): Promise<RedisReply>
   /** For a Kafka client in this process. It also works without an address for such clients. */
   openKafkaRoute(): Promise<LocalRoute>
   /** Runs one step of an orderly stop, for a node with several processes. `stop` runs the steps that are left. */

@@ -9,9 +9,10 @@
  * 3. A backup has database 0 in the mode that its record names.
  *
  * Files in reading order: `redis-member`, `listeners`, `databases`, `mode-keeper`, `mode-survey`, `fenced-store`, `converter`,
- * `mode-calls`, `flush-all`, `settings-changes`, `shard-status`, `backup`, and `local-client` with `program-requests` and
- * `reply-reader` for the program that embeds the node. Sentinel: `sentinel`, `master-watch`.
+ * `mode-calls`, `flush-all`, `settings-changes`, `shard-status`, `backup`, and `local-client` with `program-requests`
+ * for the program that embeds the node. Sentinel: `sentinel`, `master-watch`.
  */
+export { type Reply as RedisReply, ReplyReader } from '../../redis/codec/index.ts'
 export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
 export {
@@ -34,5 +35,4 @@ export {
   type ServedRedis,
   serveRedis,
 } from './redis-member.ts'
-export { type LocalReply, readReply } from './reply-reader.ts'
 export type { SentinelConfig } from './sentinel.ts'

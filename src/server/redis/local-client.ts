@@ -1,8 +1,8 @@
 import type { Address, Connection, ConnectionHandlers, Listener, Network } from '../../base/io/index.ts'
 import { bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
+import { type Reply, ReplyReader } from '../../redis/codec/index.ts'
 import type { RedisAccess } from '../../redis/server/index.ts'
 import { RequestLimit, requestText } from './program-requests.ts'
-import { type LocalReply, readReply } from './reply-reader.ts'
 
 /** The user of the embedding program. No UTF-8 decodes to half of a surrogate pair, so no login leads to this name. */
 const programUser = 'program\ud800'
@@ -74,7 +74,7 @@ export class LocalClient implements Network {
    * The reply to a request that has exactly one. `signal` ends its connection, or keeps it from being sent. Errors: `stopped`,
    * `overloaded`, `connection-lost`, and those of `openData`.
    */
-  async run(args: readonly string[], signal: AbortSignal): Promise<LocalReply> {
+  async run(args: readonly string[], signal: AbortSignal): Promise<Reply> {
     this.#assertListens()
     await this.#openData()
     await this.#limit.acquire()
@@ -106,12 +106,12 @@ class LocalConnection implements Connection {
   readonly remote = 'program'
   readonly clientName = programUser
   readonly bufferedBytes = 0
-  readonly #reply = Promise.withResolvers<LocalReply | undefined>()
+  readonly #reply = Promise.withResolvers<Reply | undefined>()
+  readonly #reader = new ReplyReader()
   #handlers: ConnectionHandlers | undefined
-  #received = ''
   #isClosed = false
 
-  async call(args: readonly string[]): Promise<LocalReply> {
+  async call(args: readonly string[]): Promise<Reply> {
     if (!this.#isClosed)
       present(this.#handlers, 'the server reads').onData(bytesFromLatin1(requestText(args)))
     const reply = await this.#reply.promise
@@ -124,9 +124,9 @@ class LocalConnection implements Connection {
   }
 
   write(bytes: Uint8Array): boolean {
-    this.#received += latin1FromBytes(bytes)
-    const read = readReply(this.#received, 0)
-    if (read !== undefined) this.#reply.resolve(read.reply)
+    this.#reader.add(latin1FromBytes(bytes))
+    const reply = this.#reader.next()
+    if (reply !== undefined) this.#reply.resolve(reply)
     return true
   }
 

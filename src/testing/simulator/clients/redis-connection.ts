@@ -1,6 +1,6 @@
 import type { Address, Connection, Network } from '../../../base/io/index.ts'
 import { bytesFromLatin1, latin1FromBytes, QuorateError } from '../../../base/util/index.ts'
-import { type Reply, writeReply } from '../../../redis/codec/index.ts'
+import { type Reply, ReplyReader, writeReply } from '../../../redis/codec/index.ts'
 import type { ClientTime } from '../environment/index.ts'
 
 interface Waiting {
@@ -18,9 +18,9 @@ export class RedisConnection {
   halfCloses = false
   readonly #scheduler: ClientTime
   readonly #connection: Connection
+  readonly #reader = new ReplyReader()
   /** Requests without a reply, oldest first. Replies have the same order. */
   #waiting: Waiting[] = []
-  #received = ''
   #isClosed = false
 
   private constructor(scheduler: ClientTime, connection: Connection) {
@@ -74,49 +74,11 @@ export class RedisConnection {
   }
 
   #receive(text: string): void {
-    this.#received += text
-    for (let read = readReply(this.#received, 0); read !== undefined; read = readReply(this.#received, 0)) {
-      this.#received = this.#received.slice(read.end)
+    this.#reader.add(text)
+    for (let reply = this.#reader.next(); reply !== undefined; reply = this.#reader.next()) {
       const waiting = this.#waiting.shift()
-      if (waiting !== undefined) waiting.resolve(read.reply)
-      else if (Array.isArray(read.reply)) this.messages.push(String(read.reply.at(-1)))
+      if (waiting !== undefined) waiting.resolve(reply)
+      else if (Array.isArray(reply)) this.messages.push(String(reply.at(-1)))
     }
   }
-}
-
-/** The reply of RESP2 that begins at `start`. Undefined if its end has not arrived. */
-function readReply(text: string, start: number): { readonly reply: Reply; readonly end: number } | undefined {
-  const lineEnd = text.indexOf('\r\n', start)
-  if (lineEnd < 0) return undefined
-  const line = text.slice(start + 1, lineEnd)
-  const next = lineEnd + 2
-  switch (text[start]) {
-    case '+':
-      return { reply: { status: line }, end: next }
-    case '-':
-      return { reply: { error: line }, end: next }
-    case ':':
-      return { reply: Number(line), end: next }
-    case '$': {
-      const end = next + Number(line)
-      if (end < next) return { reply: null, end: next }
-      return end + 2 > text.length ? undefined : { reply: text.slice(next, end), end: end + 2 }
-    }
-    case '*':
-      return Number(line) < 0 ? { reply: null, end: next } : readList(text, next, Number(line))
-    default:
-      throw new RangeError(`no reply begins with ${JSON.stringify(text.slice(start, start + 20))}`)
-  }
-}
-
-function readList(text: string, start: number, count: number): ReturnType<typeof readReply> {
-  const reply: Reply[] = []
-  let end = start
-  while (reply.length < count) {
-    const item = readReply(text, end)
-    if (item === undefined) return undefined
-    reply.push(item.reply)
-    end = item.end
-  }
-  return { reply, end }
 }
