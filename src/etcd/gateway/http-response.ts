@@ -1,7 +1,7 @@
 import { type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Time } from '../../base/io/index.ts'
+import { JsonError } from '../../base/text/index.ts'
 import { GrpcError, type GrpcStatus, grpcStatus, type Metadata } from '../../net/grpc/index.ts'
-import { JsonError } from './json-text.ts'
 
 /** A client that reads nothing for this long, although a response waits, is disconnected. */
 const stallMs = 300_000

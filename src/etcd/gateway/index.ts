@@ -14,7 +14,7 @@
  * 3. A web page of another site cannot read or change anything, unless `--cors` names it.
  * 4. Responses are converted and written in pieces, as fast as the client reads them.
  *
- * Files in reading order: http-handler, browser-rules, gateway, request-body, json-text, json-request, json-response,
+ * Files in reading order: http-handler, browser-rules, gateway, request-body, json-request, json-response,
  * http-response; reflection, file-descriptors.
  *
  * Sources: grpc-gateway 2.26 (runtime), protobuf-go (encoding/protojson), server/embed/serve.go of etcd 3.6.
@@ -25,6 +25,5 @@ export { Gateway, type JsonCall, type JsonResult, type JsonRoute } from './gatew
 export { createClientHandler } from './http-handler.ts'
 export { grpcErrorOf, sendPieces } from './http-response.ts'
 export { bytesFromBase64 } from './json-request.ts'
-export { JsonError, type JsonValue, readJson } from './json-text.ts'
 export { createReflectionServices } from './reflection.ts'
 export { readBody } from './request-body.ts'

@@ -6,6 +6,8 @@
  *
  * Sources: the ProtoJSON format; the options of etcd's gateway (server/embed/serve.go). Error texts are those of protobuf-go.
  */
+
+import { JsonError, type JsonValue, readJson } from '../../base/text/index.ts'
 import { assert } from '../../base/util/index.ts'
 import {
   type FieldDescriptor,
@@ -14,7 +16,6 @@ import {
   type MessageWriter,
   writer,
 } from '../codec/index.ts'
-import { JsonError, type JsonValue, readJson } from './json-text.ts'
 
 type Scalar = Uint8Array | string | bigint | number | boolean
 type Value = Scalar | readonly SetField[]

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
+import { JsonError, readJson } from '../../base/text/index.ts'
 import { describeApi, type FieldDescriptor, type MessageDescriptor } from '../codec/index.ts'
 import { requestFromJson } from './json-request.ts'
 import { jsonPieces } from './json-response.ts'
-import { JsonError, readJson } from './json-text.ts'
 
 type Plain = { [name: string]: unknown }
 const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)

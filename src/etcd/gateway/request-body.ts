@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
+import { JsonError } from '../../base/text/index.ts'
 import { concatBytes, utf8Decode } from '../../base/util/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
-import { JsonError } from './json-text.ts'
 
 function tooLarge(bytesMax: number): GrpcError {
   return new GrpcError(

@@ -1,5 +1,6 @@
+import { JsonError, type JsonValue, readJson } from '../../base/text/index.ts'
 import { readZonedTime, utf8Encode } from '../../base/util/index.ts'
-import { bytesFromBase64, JsonError, type JsonValue, readJson } from '../../etcd/gateway/index.ts'
+import { bytesFromBase64 } from '../../etcd/gateway/index.ts'
 
 const shownCharactersMax = 60
 

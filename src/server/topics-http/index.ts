@@ -12,7 +12,7 @@
  * whose name resolves to this server. The console merges partitions by time, shortens values and steps over what is deleted or
  * down, so a read shares the console's route to the brokers, but not its scan.
  *
- * Files in reading order: `routes`; `requests`, `fields`, `record-json`, `json-pieces`, `json-syntax`; `senders`;
+ * Files in reading order: `routes`; `requests`, `fields`, `record-json`, `json-pieces`; `senders`;
  * `read`, `cursor`.
  */
 export { TopicRoutes } from './routes.ts'

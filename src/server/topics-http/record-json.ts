@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer'
+import { isJsonText } from '../../base/text/index.ts'
 import { emptyBytes } from '../../base/util/index.ts'
 import type { OutgoingRecord, ReceivedRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import type { Fields } from './fields.ts'
 import type { Format, JsonPieces } from './json-pieces.ts'
-import { isJsonText } from './json-syntax.ts'
 
 /** The formats in order. A value is sent in the first one that fits it, beginning with the one that the reader asks for. */
 export const formats: readonly Format[] = ['json', 'text', 'base64']

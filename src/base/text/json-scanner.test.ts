@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { utf8Encode } from '../../base/util/index.ts'
-import { isJsonText } from './json-syntax.ts'
+import { utf8Encode } from '../util/index.ts'
+import { isJsonText } from './json-scanner.ts'
 
 function parses(text: string): boolean {
   try {
