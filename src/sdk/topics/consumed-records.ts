@@ -1,8 +1,7 @@
-import { copyBytes } from '../../base/util/index.ts'
+import { copyBytes, utf8Decode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import type { ConsumedRecord } from './consumer-contract.ts'
-import { decodeText } from './text.ts'
 
 const noHeaders: ConsumedRecord<unknown>['headers'] = Object.freeze({})
 const replacing = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -10,7 +9,7 @@ const replacing = new TextDecoder('utf-8', { ignoreBOM: true })
 /** The record for the program. It shares no memory with the response that it came in. */
 export function consumedRecord<Value>(received: ReceivedRecord, value: Value): ConsumedRecord<Value> {
   const { topic, partition, offset, timestamp: timeMs, key: keyBytes } = received
-  const key = keyBytes && decodeText(keyBytes)
+  const key = keyBytes && utf8Decode(keyBytes)
   const headers = received.headers.length === 0 ? noHeaders : headersOf(received.headers)
   const record = { topic, partition, offset, timeMs, key, value, headers }
   if (keyBytes === undefined || key !== undefined) return record
@@ -19,6 +18,6 @@ export function consumedRecord<Value>(received: ReceivedRecord, value: Value): C
 
 function headersOf(headers: readonly RecordHeader[]): ConsumedRecord<unknown>['headers'] {
   return Object.fromEntries(
-    headers.map(({ key, value }) => [key, value && (decodeText(value) ?? copyBytes(value))]),
+    headers.map(({ key, value }) => [key, value && (utf8Decode(value) ?? copyBytes(value))]),
   )
 }

@@ -1,9 +1,8 @@
 import { isUint8Array } from 'node:util/types'
-import { copyBytes, parseExactJson, QuorateError } from '../../base/util/index.ts'
+import { copyBytes, parseExactJson, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { describe, invalid, jsonText } from '../arguments/index.ts'
 import type { Codec } from './contract.ts'
 import { wellFormed } from './new-records.ts'
-import { decodeText } from './text.ts'
 
 const text: Codec<unknown> = {
   encode(value) {
@@ -64,7 +63,7 @@ function checked(own: Codec<unknown>): Codec<unknown> {
 }
 
 function textOf(encoded: Uint8Array): string {
-  const decoded = decodeText(encoded)
+  const decoded = utf8Decode(encoded)
   if (decoded === undefined) throw invalid('the value is not text in UTF-8')
   return decoded
 }

@@ -5,7 +5,7 @@
  * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
  * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end).
  * Schemas: `schema-options`, `held-records` (the order of records that wait for the registry).
- * Consuming: `consumer-contract`, `consume-options`, `consumer`, `consumed-records`, `text`, `sparse-warnings`.
+ * Consuming: `consumer-contract`, `consume-options`, `consumer`, `consumed-records`, `sparse-warnings`.
  */
 export type {
   BatchOptions,
