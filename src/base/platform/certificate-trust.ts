@@ -2,16 +2,13 @@
 import { X509Certificate } from 'node:crypto'
 import type { Server, TLSSocket } from 'node:tls'
 import type { Logger } from '../io/index.ts'
-import { type DerItem, derItemsOf } from './der.ts'
+import { loadX509 } from './lazy.cjs'
 import { warnOfMissingInternal } from './missing-internals.ts'
 
 export type CertificateUse = 'server' | 'client'
 
 /** Extended key usages (RFC 5280, section 4.2.1.12). */
 const usageIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2', any: '2.5.29.37.0' } as const
-/** Key usage, subject alternative name, basic constraints, certificate policies, extended key usage. */
-const knownExtensions = ['551d0f', '551d11', '551d13', '551d20', '551d25']
-const extensionsType = 0xa3
 const chainLengthMax = 10
 
 /**
@@ -41,10 +38,11 @@ export function distrustOf(
   if (secure.authorized) return undefined
   const code = String(secure.authorizationError)
   if (code !== 'INVALID_PURPOSE' || authorities === undefined) return code
+  // The extensions come last, so that a stranger cannot make the node parse a large certificate.
   const isAccepted =
     allows(certificate, [usageIds[use], usageIds.any]) &&
-    hasOnlyKnownCriticalExtensions(certificate) &&
-    leadsToAnchor(certificate, use, certificatesIn(authorities))
+    leadsToAnchor(certificate, use, certificatesIn(authorities)) &&
+    loadX509().hasOnlyKnownCriticalExtensions(certificate)
   return isAccepted ? undefined : code
 }
 
@@ -79,24 +77,6 @@ function isCurrent({ validFrom, validTo }: X509Certificate): boolean {
 /** Node's `keyUsage` is the extended key usage. A certificate without one allows all. */
 function allows({ keyUsage }: X509Certificate, ids: readonly string[]): boolean {
   return keyUsage === undefined || ids.some((id) => keyUsage.includes(id))
-}
-
-/** Extension { id | critical? | value }. DER omits `critical` if it is false. */
-function hasOnlyKnownCriticalExtensions({ raw }: X509Certificate): boolean {
-  const inside = (item: DerItem | undefined): DerItem[] =>
-    item === undefined ? [] : derItemsOf(item.content)
-  try {
-    const [content] = inside(derItemsOf(raw)[0])
-    const [extensions] = inside(inside(content).find(({ type }) => type === extensionsType))
-    return inside(extensions)
-      .map(inside)
-      .every(
-        (fields) => fields.length < 3 || knownExtensions.includes(fields[0]?.content.toString('hex') ?? ''),
-      )
-  } catch {
-    // OpenSSL also reads encodings that DER forbids.
-    return false
-  }
 }
 
 function certificatesIn(pem: Buffer): X509Certificate[] {

@@ -12,8 +12,8 @@
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `gathered-reads`, `flush-queue`,
- * `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`,
- * `stream-logger`, `readable-log`, `password-file`, `open-files`, `scratch-directory`, `missing-internals`.
+ * `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`; `time`, `entropy`, `stream-logger`,
+ * `readable-log`, `text-files`, `byte-order-mark`, `password-file`, `open-files`, `scratch-directory`, `missing-internals`.
  * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
@@ -21,9 +21,9 @@
  * Not included: O_DIRECT (needs aligned buffers, and the writes of the log are small), fallocate (Node has no call for it, so
  * preallocation writes zeros), full support of Windows (no O_DSYNC, no sync of directories: for development only).
  */
-export { type CertificateOptions, createCertificate, isValidFor, type KeyPair } from './certificate.ts'
+export type { CertificateOptions, KeyPair } from '../x509/index.ts'
+export { createCertificate, isValidFor } from './certificate.ts'
 export { createNodeDatagrams } from './datagrams.ts'
-export { type DerItem, derItemsOf } from './der.ts'
 export { ballastName, type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
 export { confirmOwnership, createNodeDisk } from './disk.ts'
 export { createNodeEntropy } from './entropy.ts'
@@ -34,10 +34,11 @@ export { type ListenAt, listenAt } from './listen.ts'
 export { createMemoryDisk, type DiskImage, MemoryDisk } from './memory-disk.ts'
 export { createNodeNetwork, type NodeNetworkOptions } from './network.ts'
 export { openFileCountMax } from './open-files.ts'
-export { readPassword, utf16Of } from './password-file.ts'
+export { readPassword } from './password-file.ts'
 export { type LogLine, type ReadableStyle, readableLine, styleFor } from './readable-log.ts'
 export { makeScratchDirectory } from './scratch-directory.ts'
 export { callerOf, noteAccepted } from './socket-caller.ts'
 export { createStreamLogger } from './stream-logger.ts'
+export { decodeTextFile, markedEncodingOf } from './text-files.ts'
 export { createNodeTime } from './time.ts'
 export { checkTlsSettings, clientNameOf, TlsServer, type TlsSettings } from './tls-server.ts'

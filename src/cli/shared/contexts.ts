@@ -7,7 +7,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { utf16Of } from '../../base/platform/index.ts'
+import { decodeTextFile } from '../../base/platform/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 
 export const contextFlags = [
@@ -51,9 +51,7 @@ export function readContexts(path: string | undefined): Contexts {
     // A world-writable file is refused, because whoever changes an address in it gets the password.
     if ((mode & 0o002) !== 0 && process.platform !== 'win32')
       throw new Error('every user may change it: run chmod 600 on it')
-    const bytes = readFileSync(path)
-    const text = new TextDecoder(utf16Of(bytes) ?? 'utf-8', { fatal: true }).decode(bytes)
-    return parseContexts(text, dirname(path))
+    return parseContexts(decodeTextFile(readFileSync(path)), dirname(path))
   } catch (error) {
     throw new QuorateError('flag-invalid', `the contexts in ${path}: ${messageOf(error)}`)
   }

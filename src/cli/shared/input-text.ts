@@ -1,11 +1,12 @@
 // Text that users pass in files and on standard input, as editors and shells of all systems save it.
-import { utf16Of } from '../../base/platform/index.ts'
+import { markedEncodingOf } from '../../base/platform/index.ts'
 import { QuorateError, systemCodeOf } from '../../base/util/index.ts'
 
 const lineBytesMax = 128 * 1024 * 1024
 const lineFeed = 10
 const carriageReturn = 13
-const utf8Mark = Buffer.of(0xef, 0xbb, 0xbf)
+/** The size of the byte order mark of UTF-8, which is the longest. */
+const utf8MarkBytes = 3
 
 type Chunks = AsyncIterable<Buffer>
 
@@ -55,10 +56,10 @@ async function* withoutMark(input: Chunks): Chunks {
   for await (let chunk of input) {
     if (head !== undefined) {
       head = Buffer.concat([head, chunk])
-      if (head.length < utf8Mark.length && !head.includes(lineFeed)) continue
-      const encoding = utf16Of(head)
-      if (encoding !== undefined) convert = converterFrom(encoding)
-      chunk = utf8Mark.equals(head.subarray(0, utf8Mark.length)) ? head.subarray(utf8Mark.length) : head
+      if (head.length < utf8MarkBytes && !head.includes(lineFeed)) continue
+      const encoding = markedEncodingOf(head)
+      if (encoding?.startsWith('utf-16')) convert = converterFrom(encoding)
+      chunk = encoding === 'utf-8' ? head.subarray(utf8MarkBytes) : head
       head = undefined
     }
     yield convert(chunk)

@@ -143,6 +143,15 @@ test('a mistake is reported with its line and the nearest key', async () => {
   assert.equal(await failureOf('# Nothing'), 'etcd.yml has no settings')
 })
 
+test('a file in UTF-16 may have either byte order', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'config-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const path = join(directory, 'etcd.yml')
+  writeFileSync(path, Buffer.from('\ufeffname: n1\n', 'utf16le').swap16())
+  const args = ['--config-file', path]
+  assert.equal(configFromFlags(parseFlags(args, {}, await readConfigFile(args, {}))).name, 'n1')
+})
+
 test('all other flags are ignored beside the file, with a note, as in etcd', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'config-'))
   t.after(() => rmSync(directory, { recursive: true }))

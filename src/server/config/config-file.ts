@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import type { Document, Node, Pair } from 'yaml'
+import { decodeTextFile } from '../../base/platform/index.ts'
 import { nearest, QuorateError } from '../../base/util/index.ts'
 import { etcdFlags } from './etcd-flags.ts'
 import { flagSpecs } from './flag-table.ts'
@@ -79,15 +80,10 @@ export async function readConfigFile(
   return await settingsIn(textOf(bytes, path), path)
 }
 
-/**
- * The text with line feeds and plain spaces. Windows saves some files as UTF-16, with a mark at the beginning, and text from web
- * pages has spaces that YAML takes for letters.
- */
+/** Returns the text with line feeds and plain spaces. Text from web pages has spaces that YAML takes for letters. */
 function textOf(bytes: Uint8Array, path: string): string {
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8'
   try {
-    const text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
-    return text.replaceAll(/\r\n?/g, '\n').replaceAll('\u00a0', ' ')
+    return decodeTextFile(bytes).replaceAll(/\r\n?/g, '\n').replaceAll('\u00a0', ' ')
   } catch {
     throw new QuorateError('flag-invalid', `--config-file: ${path} is no text in UTF-8`)
   }

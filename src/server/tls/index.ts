@@ -1,8 +1,8 @@
 /**
  * tls: certificates for clients and peers, which are reloaded when their files change.
  *
- * Files in reading order: `tls`, `revocation-list`, `tls-networks` (connections), `tls-addresses` (where a peer may come from),
- * `advertised-hosts` (what a certificate must name), `expiry`.
+ * Files in reading order: `tls`, `revocation-list`, `der`, `tls-networks` (connections), `tls-addresses` (where a peer may come
+ * from), `advertised-hosts` (what a certificate must name), `expiry`.
  */
 export { clientHostsOf, peerHostsOf } from './advertised-hosts.ts'
 export { certificateEndsOf } from './expiry.ts'

@@ -1,4 +1,4 @@
-import { type DerItem, derItemsOf } from '../../base/platform/index.ts'
+import { type DerItem, derItemsOf } from './der.ts'
 
 /** The types of DER that are looked for. */
 const der = { integer: 2, utcTime: 23, time: 24, list: 48 } as const

@@ -8,6 +8,8 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
+import { AsnConvert } from '@peculiar/asn1-schema'
+import { CertificateList, RevokedCertificate } from '@peculiar/asn1-x509'
 import { recordingLogger } from '../../../test/support/grpc-server.ts'
 import {
   type CertificateOptions,
@@ -293,6 +295,18 @@ f4qY7fpu1KuXQv5G4DXnwKWrKJfEeAo6Xyf/bWGlAiAVzPjJVjieyi/F5V3J3k4k
 A1a+cUDxt+WSDJlr7VAbgA==
 -----END X509 CRL-----
 `
+
+test('a list may revoke 10,000 certificates', () => {
+  const der = Buffer.from(list.replaceAll(/-----.*-----/g, ''), 'base64')
+  const { tbsCertList, signatureAlgorithm, signature } = AsnConvert.parse(der, CertificateList)
+  const revocationDate = tbsCertList.thisUpdate
+  tbsCertList.revokedCertificates = Array.from(
+    { length: 10_000 },
+    (_, i) => new RevokedCertificate({ userCertificate: Uint8Array.of(1, i >> 8, i).buffer, revocationDate }),
+  )
+  const long = AsnConvert.serialize(new CertificateList({ tbsCertList, signatureAlgorithm, signature }))
+  assert.equal(revokedSerials(Buffer.from(long)).size, 10_000)
+})
 
 test('a list of revoked certificates is read from PEM and DER', () => {
   const serials = new Set(['018A128A75ABB2483A8734D615D3A2EC'])

@@ -1,3 +1,5 @@
+// Reads DER for revocation lists. docs/internals/design/dependencies.md says why no library does it.
+
 /** A value in DER (ITU-T X.690), the encoding of certificates. */
 export interface DerItem {
   readonly type: number
