@@ -1,4 +1,4 @@
-// JSON Web Tokens on node:crypto. docs/internals/design/dependencies.md says why no library fits.
+// JSON Web Tokens on node:crypto. docs/internals/design/dependencies.md says which tests the libraries fail.
 import { constants, createHmac, type KeyObject, sign, verify } from 'node:crypto'
 import { isEqual } from './scram.ts'
 
