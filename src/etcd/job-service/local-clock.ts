@@ -5,40 +5,43 @@ const dayMs = 86_400_000
  * that the clocks change at most once in two days.
  */
 export class LocalClock {
-  readonly #timeZone: string
+  readonly #format: Intl.DateTimeFormat
 
   /** Throws a `RangeError` for an unknown zone. */
   constructor(timeZone: string) {
-    // Intl also knows aliases that Temporal refuses, such as JST.
-    const { timeZone: name } = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions()
-    this.#timeZone = new Temporal.ZonedDateTime(0n, name).timeZoneId
+    this.#format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
   }
 
   /** The latest local time that the clocks have shown by `timeMs`. It stands still while they repeat an hour. */
   reachedBy(timeMs: number): number {
     const [earlierMs, offsetMs] = [this.#offsetAt(timeMs - dayMs), this.#offsetAt(timeMs)]
     if (earlierMs <= offsetMs) return timeMs + offsetMs
-    return Math.max(timeMs + offsetMs, this.#changeAfter(timeMs - dayMs) - 1 + earlierMs)
+    return Math.max(timeMs + offsetMs, this.#changeAfter(timeMs - dayMs, timeMs) - 1 + earlierMs)
   }
 
   /** When the clocks first show a local time, or jump over it. */
   firstReaching(localMs: number): number {
     const [earlierMs, laterMs] = [this.#offsetAt(localMs - dayMs), this.#offsetAt(localMs + dayMs)]
     if (earlierMs === laterMs) return localMs - earlierMs
-    const changeMs = this.#changeAfter(localMs - dayMs)
+    const changeMs = this.#changeAfter(localMs - dayMs, localMs + dayMs)
     return localMs - earlierMs < changeMs ? localMs - earlierMs : Math.max(changeMs, localMs - laterMs)
   }
 
-  /** Returns when the clocks next change, or infinity if they never do. */
-  #changeAfter(timeMs: number): number {
-    return this.#at(timeMs).getTimeZoneTransition('next')?.epochMilliseconds ?? Number.POSITIVE_INFINITY
+  /** The first time with another offset than `fromMs` has. `untilMs` must have one. */
+  #changeAfter(fromMs: number, untilMs: number): number {
+    const offsetMs = this.#offsetAt(fromMs)
+    let [sameMs, otherMs] = [Math.floor(fromMs), Math.floor(untilMs)]
+    while (otherMs - sameMs > 1) {
+      const middleMs = Math.floor((sameMs + otherMs) / 2)
+      if (this.#offsetAt(middleMs) === offsetMs) sameMs = middleMs
+      else otherMs = middleMs
+    }
+    return otherMs
   }
 
   #offsetAt(timeMs: number): number {
-    return this.#at(timeMs).offsetNanoseconds / 1e6
-  }
-
-  #at(timeMs: number): Temporal.ZonedDateTime {
-    return Temporal.Instant.fromEpochMilliseconds(Math.floor(timeMs)).toZonedDateTimeISO(this.#timeZone)
+    const [, sign = '+', hours = 0, minutes = 0] =
+      /GMT([+-])(\d\d):(\d\d)/.exec(this.#format.format(timeMs)) ?? []
+    return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes))
   }
 }

@@ -25,10 +25,10 @@ test('a time that the change to summer skips comes at the change, and one that w
   assert.deepEqual(after(inBerlin('30 2 * * *'), '10-25T01:10', 1), ['10-26T01:30'])
 })
 
-test('a zone may have a name that only Intl knows', () => {
-  assert.deepEqual(after({ cron: '0 9 * * *', timeZone: 'JST', everyMs: 0 }, '03-27T12:00', 1), [
-    '03-28T00:00',
-  ])
+test('a zone may have any name that Intl knows', () => {
+  const nine = (timeZone: string): string[] =>
+    after({ cron: '0 9 * * *', timeZone, everyMs: 0 }, '03-27T12:00', 1)
+  assert.deepEqual([nine('JST'), nine('SystemV/EST5')], [['03-28T00:00'], ['03-27T14:00']])
 })
 
 test('each time of the day comes once through both changes, in lists, in steps, and before midnight', () => {
