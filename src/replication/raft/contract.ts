@@ -98,17 +98,15 @@ export interface AppendResponse extends MessageBase {
   readonly hint: EntryId
   readonly forget: boolean
 }
-/** `round` numbers the rounds that confirm leadership. The leader leaves `context` empty, and the response echoes it. */
+/** `round` numbers the rounds that confirm leadership. */
 export interface Heartbeat extends MessageBase {
   readonly kind: 'heartbeat'
   readonly commit: number
   readonly round: number
-  readonly context: Uint8Array
 }
 export interface HeartbeatResponse extends MessageBase {
   readonly kind: 'heartbeatResponse'
   readonly round: number
-  readonly context: Uint8Array
 }
 /** A follower requests a read index for its local reads. Each attempt has a new `request` number. */
 export interface ReadIndexRequest extends MessageBase {

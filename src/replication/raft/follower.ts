@@ -32,14 +32,14 @@ export function handleAppend(core: Core, request: AppendRequest): void {
 export function handleHeartbeat(core: Core, heartbeat: Heartbeat): void {
   // The leader's commit index only counts for entries that are known to equal the leader's log.
   advanceCommit(core, Math.min(heartbeat.commit, core.verifiedIndex))
-  const { from: to, round, context } = heartbeat
+  const { from: to, round } = heartbeat
   assert(core.leader === to, 'a heartbeat comes from the current leader')
   // The leader assumes a higher match index than this node can confirm after its restart. In an idle cluster no append
   // would ever correct that.
   if (heartbeat.commit > core.verifiedIndex) {
     sendRefusal(core, { index: heartbeat.commit, hint: core.log.end(), forget: true })
   } else if (needsLeaderEnd(core)) sendRefusal(core, { index: 0, hint: core.log.end(), forget: true })
-  send(core, { kind: 'heartbeatResponse', from: core.id, to, term: core.term, round, context })
+  send(core, { kind: 'heartbeatResponse', from: core.id, to, term: core.term, round })
 }
 
 /** A snapshot will follow outside of raft. If it contains nothing new, acknowledge it at once. */

@@ -63,7 +63,7 @@ test('a node that knows only the term of its old end asks a quiet leader for the
   node.step({ kind: 'appendRequest', ...fromLeader, previous: start, entries, commit: 2 })
   drain(node)
   const asks = (round: number): boolean => {
-    node.step({ kind: 'heartbeat', ...fromLeader, commit: 2, round, context: emptyBytes })
+    node.step({ kind: 'heartbeat', ...fromLeader, commit: 2, round })
     return drain(node).some((message) => message.kind === 'appendResponse' && message.forget)
   }
   assert.deepEqual([asks(1), asks(2), node.hasLostEntries], [false, true, true])

@@ -16,7 +16,7 @@ test('waiting reads are bounded, and one beyond the limit fails at once', () => 
   cluster.add(2n, voterSet(1n, 2n, 3n))
   const node = cluster.node(2n)
   const heartbeat = { kind: 'heartbeat', from: 1n, to: 2n, term: 1, commit: 0, round: 1 } as const
-  node.raft.step({ ...heartbeat, context: new Uint8Array(0) })
+  node.raft.step(heartbeat)
   for (let request = 1; request <= 65_537; request++) node.raft.readIndex(request)
   assert.deepEqual(node.raft.ready().readFailures, [65_537])
 })
@@ -29,7 +29,7 @@ test('a restarted follower uses new numbers for forwarded reads', () => {
     cluster.add(2n, voterSet(1n, 2n))
     const { raft } = cluster.node(2n)
     const heartbeat = { kind: 'heartbeat', from: 1n, to: 2n, term: 1, commit: 0, round: 1 } as const
-    raft.step({ ...heartbeat, context: new Uint8Array(0) })
+    raft.step(heartbeat)
     raft.readIndex(1)
     const operation = present(raft.ready().storage[0], 'the term is written down')
     for (const message of raft.storageCompleted(operation.sequence)) {

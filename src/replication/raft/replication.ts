@@ -1,5 +1,5 @@
 /** The leader's part of replication: append entries, send them to the peers, and commit what a quorum has. */
-import { assert, emptyBytes, type NodeId, present } from '../../base/util/index.ts'
+import { assert, type NodeId, present } from '../../base/util/index.ts'
 import { decodeConfiguration, hasQuorum, isVoter, membersOf, quorumIndex } from './configuration.ts'
 import {
   type AppendResponse,
@@ -90,7 +90,6 @@ export function broadcastHeartbeats(core: Core, leadership: Leadership): number 
       term: core.term,
       commit: Math.min(core.commitIndex, peer.match),
       round,
-      context: emptyBytes,
     })
   }
   return round

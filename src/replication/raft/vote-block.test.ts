@@ -45,7 +45,7 @@ test('a new node that lost its first entries, including the member list, waits f
     sent.map((message) => (message.kind === 'voteResponse' ? message.granted : message.kind)),
     [false],
   )
-  node.step({ kind: 'heartbeat', from: 1n, to: 4n, term: 2, commit: 0, round: 1, context: emptyBytes })
+  node.step({ kind: 'heartbeat', from: 1n, to: 4n, term: 2, commit: 0, round: 1 })
   assert.equal(node.leader, 1n)
 })
 

@@ -7,7 +7,7 @@ import {
   silentLogger,
   type Time,
 } from '../../../base/io/index.ts'
-import { emptyBytes, type NodeId, SeededRandom } from '../../../base/util/index.ts'
+import { type NodeId, SeededRandom } from '../../../base/util/index.ts'
 import {
   createSimulatedTime,
   MachineClock,
@@ -182,15 +182,7 @@ test('heartbeats of many groups leave in one write, or with the next message tha
   const channel = pair.dial()
   await pair.scheduler.run(50)
   writes.length = 0
-  const beat: PeerMessage = {
-    kind: 'heartbeat',
-    from: 1n,
-    to: 2n,
-    term: 1,
-    commit: 0,
-    round: 1,
-    context: emptyBytes,
-  }
+  const beat: PeerMessage = { kind: 'heartbeat', from: 1n, to: 2n, term: 1, commit: 0, round: 1 }
   for (let group = 1; group <= 20; group++) channel.send(group, beat)
   assert.deepEqual(writes, [])
   await pair.scheduler.run(20)

@@ -328,7 +328,7 @@ test('a leader whose state differs from the majority stops serving and hands ove
 
 test('a message that was sent before a connection ended does not show that the leader is alive', async () => {
   const { group, time, sent } = await openGroup()
-  const heartbeat = { kind: 'heartbeat', term: 3, commit: 0, round: 1, context: emptyBytes } as const
+  const heartbeat = { kind: 'heartbeat', term: 3, commit: 0, round: 1 } as const
   const end = { index: 0, term: 0, chain: 0 }
   const request = { kind: 'voteRequest', term: 4, pre: true, transfer: false, end } as const
   const ask = async (): Promise<PeerMessage[]> => {
@@ -488,7 +488,7 @@ test('refusals and responses for an earlier run of the process are ignored', asy
 })
 
 function leaderHeartbeat(term: number): PeerMessage {
-  return { kind: 'heartbeat', from: 2n, to: self, term, commit: 0, round: 1, context: emptyBytes }
+  return { kind: 'heartbeat', from: 2n, to: self, term, commit: 0, round: 1 }
 }
 
 function lateResponse(message: PeerMessage): PeerMessage | undefined {

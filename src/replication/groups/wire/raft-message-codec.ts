@@ -1,4 +1,10 @@
-import { type ByteReader, type ByteWriter, type NodeId, QuorateError } from '../../../base/util/index.ts'
+import {
+  type ByteReader,
+  type ByteWriter,
+  emptyBytes,
+  type NodeId,
+  QuorateError,
+} from '../../../base/util/index.ts'
 import {
   type Configuration,
   type Entry,
@@ -42,13 +48,11 @@ export function writeRaftMessage(writer: ByteWriter, message: Message): void {
     case 'heartbeat':
       writer.u53(message.term)
       writer.u53(message.commit)
-      writer.u53(message.round)
-      writer.sized(message.context)
+      writeRound(writer, message.round)
       break
     case 'heartbeatResponse':
       writer.u53(message.term)
-      writer.u53(message.round)
-      writer.sized(message.context)
+      writeRound(writer, message.round)
       break
     case 'readIndexRequest':
       writer.u53(message.term)
@@ -107,17 +111,9 @@ export function readRaftMessage(
       return { kind, from, to, term, accepted, forget, index: reader.u53(), hint: readEntryId(reader) }
     }
     case 'heartbeat':
-      return {
-        kind,
-        from,
-        to,
-        term: reader.u53(),
-        commit: reader.u53(),
-        round: reader.u53(),
-        context: reader.sized(),
-      }
+      return { kind, from, to, term: reader.u53(), commit: reader.u53(), round: readRound(reader) }
     case 'heartbeatResponse':
-      return { kind, from, to, term: reader.u53(), round: reader.u53(), context: reader.sized() }
+      return { kind, from, to, term: reader.u53(), round: readRound(reader) }
     case 'readIndexRequest':
       return { kind, from, to, term: reader.u53(), request: reader.u53() }
     case 'readIndexResponse':
@@ -187,4 +183,16 @@ function readSnapshotMetadata(reader: ByteReader): SnapshotMetadata {
     context: reader.sized(),
   }
   return { end, configuration, configurationIndex }
+}
+
+/** An unused field follows the round. It is always empty, but peers refuse a message without it. */
+function writeRound(writer: ByteWriter, round: number): void {
+  writer.u53(round)
+  writer.sized(emptyBytes)
+}
+
+function readRound(reader: ByteReader): number {
+  const round = reader.u53()
+  reader.sized()
+  return round
 }

@@ -40,6 +40,16 @@ test('every peer message is decoded unchanged, and is refused when it is cut at 
   }
 })
 
+test('a heartbeat and its response end with an empty field, as in 0.3.0', () => {
+  const hexOf = (message: PeerMessage): string => encodePeerMessage(message).toHex()
+  const fields = { ...route, term: 4, round: 17 }
+  assert.equal(
+    hexOf({ kind: 'heartbeat', ...fields, commit: 2 }),
+    '0504000000000000000200000000000000110000000000000000',
+  )
+  assert.equal(hexOf({ kind: 'heartbeatResponse', ...fields }), '060400000000000000110000000000000000')
+})
+
 test('the entries of an append request are decoded with their indexes and checksums', () => {
   const group = 0
   const first = createEntry({
