@@ -8,6 +8,7 @@ import { present, utf8Encode } from '../../../base/util/index.ts'
 import { readBatchHeader, writeBatch } from '../../codec/index.ts'
 import { partitionName } from '../index.ts'
 import { BackupHold } from './backup-hold.ts'
+import { ReplicaHolds } from './replica-holds.ts'
 
 const minuteMs = 60_000
 /** Few heartbeats make long times cheap. */
@@ -157,6 +158,34 @@ for (const kind of ['replicated', 'local']) {
     })
   }
 }
+
+test('a check that is under way breaks no hold once the broker stops', async (t) => {
+  if (isLeftOut(t)) return
+  const { machines, saver, append, deleteBefore, log } = await begin('-1')
+  await append('x'.repeat(500_000))
+  await deleteBefore(3)
+  const disk = machines.diskOf(saver)
+  disk.hang(new Set(['freeBytes']))
+  await machines.scheduler.run(15_000)
+  const stopped = machines.brokerOf(saver).stop()
+  machines.nodeOf(saver).diskMeasured(shortDisk)
+  disk.resume()
+  await machines.run(() => stopped)
+  await machines.scheduler.run(1_000)
+  assert.equal(log().holds.all.size, 1)
+})
+
+test('a broker stops at once although its check of holds waits for a leader', async (t) => {
+  if (isLeftOut(t)) return
+  const { machines, saver } = await begin('-1')
+  for (const other of machines.running.filter((name) => name !== saver)) machines.kill(other)
+  machines.nodeOf(saver).diskMeasured(shortDisk)
+  const { mock } = t.mock.method(ReplicaHolds.prototype, 'check')
+  await machines.until(() => mock.callCount() > 0, 'a check begins')
+  const beforeMs = machines.scheduler.now
+  await machines.run(() => machines.brokerOf(saver).stop())
+  assert.equal(machines.scheduler.now - beforeMs, 0)
+})
 
 for (const reason of ['has grown by more than is free', 'is on a short disk']) {
   test(`a topic is compacted under a backup if it ${reason}, and the backup fails`, async (t) => {

@@ -73,7 +73,7 @@ export class ReplicaHolds {
    * Ends the local holds that have expired. Breaks all holds if they take more than half of the space that would be free without
    * them. When the disk is nearly full, it breaks those that keep any deleted segment, and the compactor ignores the others.
    */
-  async check(): Promise<void> {
+  async check(isStopped: () => boolean): Promise<void> {
     const { time, disk, dataDirectory, replicas, isDiskShort } = this.#options
     for (const [id, { untilMs }] of this.#local) {
       if (untilMs > time.monotonicMs()) continue
@@ -83,11 +83,13 @@ export class ReplicaHolds {
     const costs = Array.from(replicas(), (group) => ({ group, bytes: this.#bytesOf(group) }))
     const total = costs.reduce((sum, { bytes }) => sum + bytes, 0)
     const isTooMuch = total > 0 && total > (await disk.freeBytes(dataDirectory).catch(() => 0))
+    if (isStopped()) return
     const isShort = isDiskShort()
     const breaking = costs.map(async ({ group, bytes }) => {
       // The leader is asked, because a replica with a full disk can propose nothing, and may not know what has been deleted.
       // After an error, the next check tries again.
       if (isShort) await this.#freeAtLeader(group.number, null, breakMsMax)
+      if (isStopped()) return
       if (isTooMuch ? bytes > 0 : isShort && group.log.holds.bytes > 0) await this.#break(group)
     })
     for (const result of await Promise.allSettled(breaking))

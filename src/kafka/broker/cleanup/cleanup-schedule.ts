@@ -44,12 +44,17 @@ export class CleanupSchedule {
     this.#compacting ??= this.#compactor.run().finally(() => {
       this.#compacting = undefined
     })
-    this.#checkingHolds ??= this.#options.holds.check().finally(() => {
-      this.#checkingHolds = undefined
-    })
+    this.#checkingHolds ??= this.#options.holds
+      .check(() => this.#isStopped)
+      .finally(() => {
+        this.#checkingHolds = undefined
+      })
   }
 
-  /** Tells the runs to end, and resolves when housekeeping and compaction have. */
+  /**
+   * Tells the runs to end, and resolves when housekeeping and compaction have. The check of holds begins nothing more, but is not
+   * awaited: on a short disk it may wait seconds for a leader, and only a later stop, that of the group calls, ends that wait.
+   */
   stop(): Promise<unknown> {
     this.#isStopped = true
     return Promise.all([this.#housekeeping, this.#compacting])
