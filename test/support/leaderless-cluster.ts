@@ -142,7 +142,8 @@ export class LeaderlessCluster {
       list: () => this.knownBy(member),
       ask: (to, bytes, options) => this.#ask({ member, process }, to, bytes, options),
     }
-    const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed }
+    const peers = { isInContact: () => true }
+    const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed, peers }
     const liveness = new Liveness({ time, rpc: { call: members.ask }, nodes: members, node })
     const data = await openRedisData({
       time,

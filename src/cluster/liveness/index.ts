@@ -1,8 +1,8 @@
 /**
- * liveness: failure detection for routing and placement. Raft has its own, by election timeouts.
+ * liveness: failure detection for routing, placement and readiness. Raft has its own, by election timeouts.
  *
- * `Liveness` is the one interface. Its evidence is the peer connections, direct probes, and gossip. `GossipMember` drives the
- * pure rules of `swim` with a clock, RPCs and a stored generation.
+ * `Liveness` is the one interface. Its evidence is the peer connections of this node and of a witness, direct probes, and gossip.
+ * `GossipMember` drives the pure rules of `swim` with a clock, RPCs and a stored generation.
  *
  * Invariants of gossip
  * 1. A message is sent once. The rules see a missing or late response as a lost message.
@@ -15,4 +15,4 @@ export {
   GossipMember,
   type KnownMember,
 } from './gossip-member.ts'
-export { Liveness } from './liveness.ts'
+export { Liveness, listContacts } from './liveness.ts'

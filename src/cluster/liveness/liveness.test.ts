@@ -16,6 +16,7 @@ function open(...unreachableMs: number[]) {
       lastingVoters: peer.ids,
       unreachableMs: (id) => unreachableMs[Number(id) - 1] ?? 0,
       fail: assert.ifError,
+      peers: { isInContact: () => true },
     },
     rpc: {
       async call(_, request) {

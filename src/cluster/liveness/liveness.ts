@@ -1,12 +1,14 @@
 import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import { callNode, emptyCodec, type Method, type NodeRpc, rpcKinds } from '../rpc/index.ts'
+import { binaryCodec, callNode, emptyCodec, type Method, type NodeRpc, rpcKinds } from '../rpc/index.ts'
 
 export interface LivenessOptions {
   readonly time: Time
   readonly rpc: Pick<NodeRpc, 'call'>
-  readonly node: Pick<QuorateNode<unknown>, 'lastingVoters' | 'unreachableMs' | 'fail'>
+  readonly node: Pick<QuorateNode<unknown>, 'lastingVoters' | 'unreachableMs' | 'fail'> & {
+    readonly peers: { isInContact(id: NodeId): boolean }
+  }
   readonly nodes: {
     list(): MemberIds
     /** The voters of the core, if this node has data nodes among its peers. */
@@ -20,6 +22,7 @@ const offlineMsMin = 3_000
 /** A node that has not responded for this long is probed. */
 const quietMsMax = 300
 const probeTimeoutMs = 1_500
+const contactsTimeoutMs = 1_000
 
 /** The `status` request of Redis placement. A node responds to it once it can serve forwarded requests. */
 const probeNode: Method<'node', void, void> = {
@@ -31,7 +34,25 @@ const probeNode: Method<'node', void, void> = {
   response: emptyCodec,
 }
 
-/** Failure detection for routing and placement. Each method uses the evidence that fits the cost of a wrong verdict. */
+/** Asks a node with which nodes it is in contact. */
+export const listContacts: Method<'node', void, readonly NodeId[]> = {
+  kind: rpcKinds.contacts,
+  target: 'node',
+  idempotency: 'safe',
+  request: emptyCodec,
+  response: binaryCodec(
+    (writer, ids) => {
+      for (const id of ids) writer.u64(id)
+    },
+    (reader) => {
+      const ids: NodeId[] = []
+      while (reader.remaining > 0) ids.push(reader.u64())
+      return ids
+    },
+  ),
+}
+
+/** Failure detection for routing, placement and readiness. The evidence of each method fits the cost of a wrong verdict. */
 export class Liveness {
   readonly #options: LivenessOptions
   readonly #respondedMs = new Map<NodeId, number>()
@@ -62,6 +83,24 @@ export class Liveness {
     if (!(voters === undefined ? [node.lastingVoters ?? ids] : [voters, ids]).some(reachesMost))
       return new Set()
     return new Set(ids.filter((id) => node.unreachableMs(id) >= offlineMsMin))
+  }
+
+  /** Whether each of the two nodes has a connection to the other. A firewall often blocks only one direction. */
+  isInContact(id: NodeId): boolean {
+    return this.#options.node.peers.isInContact(id)
+  }
+
+  /**
+   * Resolves with the nodes that are in contact with `witness`, and so are running. A witness that is down or starting vouches
+   * for nobody. Gossip is too slow for this: it takes seconds to declare a node failed, or to tell a new node of the others.
+   */
+  async contactsOf(witness: NodeId): Promise<readonly NodeId[]> {
+    try {
+      return await callNode(this.#options.rpc, witness, listContacts, undefined, contactsTimeoutMs)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return []
+    }
   }
 
   /**

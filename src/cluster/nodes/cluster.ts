@@ -11,7 +11,7 @@ import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.t
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
-import { GossipMember, Liveness } from '../liveness/index.ts'
+import { GossipMember, Liveness, listContacts } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { bytesCodec, callNode, type Method, NodeRpc, PiecedRpc, rpcKinds, serve } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
@@ -119,6 +119,7 @@ export function openCluster(given: ClusterOptions): Cluster {
   const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
+  serve(rpc, listContacts, () => nodes.all().flatMap(({ id }) => (liveness.isInContact(id) ? [id] : [])))
   const placement = openPlacement({ ...options, rpc, nodes })
   const changes = (): CatalogChange[] => recordChanges(catalog, self, description())
   const record = new OwnRecord({

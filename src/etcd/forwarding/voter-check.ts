@@ -19,6 +19,8 @@ const readTimeoutMs = 1_000
 /**
  * Ends the waiting calls at a voter that has fallen behind the others. It may be cut off from them, or have a disk that hangs,
  * and still respond to this node, so its calls would stay open and silent. While no voter is current, they stay open, as in etcd.
+ *
+ * `Liveness` cannot tell, because such a voter responds to pings and gossip. Only a linearizable read shows that it is current.
  */
 export class VoterCheck {
   readonly #options: VoterCheckOptions

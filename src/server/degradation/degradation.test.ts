@@ -4,7 +4,7 @@ import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { kafkaPort, WiredHosts } from '../../../test/support/wired-hosts.ts'
-import { present } from '../../base/util/index.ts'
+import { ByteReader, present } from '../../base/util/index.ts'
 import { KafkaClient } from '../../kafka/client/index.ts'
 import { type CheckedNode, obstaclesToStop } from '../checkup/index.ts'
 import { chosenChecks, ProbeCounts, runChecks } from '../monitor/probes.ts'
@@ -216,6 +216,39 @@ test('a data node is cut off if the other holders of its role run, and not if th
   assert.deepEqual(await problems(), ['it is cut off from d2, d3', undefined, undefined])
   for (const other of data.slice(1)) cluster.crash(other)
   assert.deepEqual(await problems(), [undefined, undefined, undefined])
+})
+
+for (const fault of ['crash', 'hang']) {
+  test(`the last data node is unready for less than a second when the others ${fault}`, async (t) => {
+    if (isLeftOut(t)) return
+    const flags = ['--listen-redis-urls=']
+    const cluster = new WiredCluster(1, [...flags, '--roles=etcd'])
+    await cluster.startAll()
+    const [last, ...others] = await cluster.addDataNodes(['d1', 'd2', 'd3'], flags)
+    const { isolation } = wiredOf(present(last, 'it has joined')).degradation
+    await cluster.scheduler.run(15_000)
+    for (const other of others) {
+      if (fault === 'crash') cluster.crash(other)
+      else other.machine.pause()
+    }
+    let unreadyMs = 0
+    for (let ms = 0; ms < 20_000; ms += 100) {
+      await cluster.scheduler.run(100)
+      if (isolation.problem !== undefined) unreadyMs += 100
+    }
+    assert.ok(unreadyMs < 1_000, `it was unready for ${unreadyMs} ms`)
+  })
+}
+
+test('a node lists its contacts in the bytes of 0.3.0', async () => {
+  const cluster = new WiredCluster(2, ['--listen-redis-urls='])
+  await cluster.startAll()
+  const [asking, witness] = [wiredOf(cluster.node(0)).node, wiredOf(cluster.node(1)).node]
+  const response = await cluster.scheduler.complete(
+    asking.rpc.call(witness.group.nodeId, Uint8Array.of(1, 52), { timeoutMs: 1_000 }),
+  )
+  const reader = new ByteReader(response)
+  assert.deepEqual([reader.u64(), reader.remaining], [asking.group.nodeId, 0])
 })
 
 test('all nodes hear of a cause with the next check, long before it has settled', async (t) => {

@@ -7,8 +7,8 @@ import { Isolation } from './isolation.ts'
 import { SlowDisk } from './slow-disk.ts'
 
 interface DegradationOptions {
-  readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'peers' | 'avoidAsLeaders'>
-  readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'rpc' | 'coreCalls'>
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'avoidAsLeaders'>
+  readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'liveness' | 'coreCalls'>
   readonly time: Time
   readonly logger: Logger
 }
@@ -35,11 +35,7 @@ export class Degradation {
     this.#options = options
     this.#self = node.group.nodeId
     this.#disk = new SlowDisk(node.log)
-    this.isolation = new Isolation({
-      ...cluster,
-      self: this.#self,
-      isInContact: (id) => node.peers.isInContact(id),
-    })
+    this.isolation = new Isolation({ ...cluster, self: this.#self })
   }
 
   /** This very process has been cut off for some seconds. */

@@ -1,44 +1,14 @@
-import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
+import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { ClusterNode, NodeTable } from '../../cluster/nodes/index.ts'
-import {
-  binaryCodec,
-  callNode,
-  emptyCodec,
-  type Method,
-  type NodeRpc,
-  rpcKinds,
-  serve,
-} from '../../cluster/rpc/index.ts'
 
 export interface IsolationOptions {
   readonly self: NodeId
   readonly nodes: Pick<NodeTable, 'all' | 'get'>
-  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  readonly liveness: Pick<Liveness, 'isInContact' | 'contactsOf'>
   /** The connection to the core, which only a data node or a role process has. A voter proves contact by a linearizable read. */
   readonly coreCalls: Pick<CoreCalls, 'isLost'> | undefined
-  /** Whether each of the two nodes has a connection to the other. A firewall often blocks only one direction. */
-  isInContact(id: NodeId): boolean
-}
-
-const responseMsMax = 1_000
-
-/** Asks a node with which nodes it is in contact. */
-const listContacts: Method<'node', void, readonly NodeId[]> = {
-  kind: rpcKinds.contacts,
-  target: 'node',
-  idempotency: 'safe',
-  request: emptyCodec,
-  response: binaryCodec(
-    (writer, ids) => {
-      for (const id of ids) writer.u64(id)
-    },
-    (reader) => {
-      const ids: NodeId[] = []
-      while (reader.remaining > 0) ids.push(reader.u64())
-      return ids
-    },
-  ),
 }
 
 /**
@@ -55,15 +25,13 @@ export class Isolation {
 
   constructor(options: IsolationOptions) {
     this.#options = options
-    const { rpc, nodes, isInContact } = options
-    serve(rpc, listContacts, () => nodes.all().flatMap(({ id }) => (isInContact(id) ? [id] : [])))
   }
 
   /** Why the node cannot serve Kafka and Redis clients, if so. These need the other replicas of its groups, but not the core. */
   get problem(): string | undefined {
-    const { self, nodes, coreCalls, isInContact } = this.#options
+    const { self, nodes, coreCalls, liveness } = this.#options
     const reachesNone = (): boolean =>
-      !nodes.all().some(({ id, roles }) => roles.length > 0 && isInContact(id))
+      !nodes.all().some(({ id, roles }) => roles.length > 0 && liveness.isInContact(id))
     if (coreCalls?.isLost === true && reachesNone()) return 'this data node reaches no other node'
     const running = this.#unreached().filter(({ id, partOf }) => this.#witnessed?.has(partOf ?? id) !== false)
     if (running.length === 0) return undefined
@@ -79,31 +47,24 @@ export class Isolation {
 
   /** Returns the other members' processes for each of this node's roles in which it reaches none of them. */
   #unreached(): readonly ClusterNode[] {
-    const { self, nodes, coreCalls, isInContact } = this.#options
+    const { self, nodes, coreCalls, liveness } = this.#options
     const own = nodes.get(self)
     if (own === undefined || coreCalls === undefined) return []
     const others = nodes.all().filter(({ id, partOf }) => (partOf ?? id) !== (own.partOf ?? self))
     const unreached = (own.isRetired ? own.roles : own.heldRoles).flatMap((role) => {
       const holders = others.filter(({ heldRoles }) => heldRoles.includes(role))
-      return holders.some(({ id }) => isInContact(id)) ? [] : holders
+      return holders.some(({ id }) => liveness.isInContact(id)) ? [] : holders
     })
     return [...new Set(unreached)]
   }
 
   async #askWitness(): Promise<void> {
-    const { self, nodes, rpc, isInContact } = this.#options
+    const { self, nodes, liveness } = this.#options
     const witness =
-      nodes.get(self)?.partOf ?? nodes.all().find(({ id, role }) => role === 'voter' && isInContact(id))?.id
-    let contacts: readonly NodeId[] = []
+      nodes.get(self)?.partOf ??
+      nodes.all().find(({ id, role }) => role === 'voter' && liveness.isInContact(id))?.id
     this.#isAsking = true
-    try {
-      if (witness !== undefined)
-        contacts = await callNode(rpc, witness, listContacts, undefined, responseMsMax)
-    } catch (error) {
-      // The witness is down or starting, so it vouches for nobody.
-      if (!isQuorateError(error)) throw error
-    }
+    this.#witnessed = new Set(witness === undefined ? [] : await liveness.contactsOf(witness))
     this.#isAsking = false
-    this.#witnessed = new Set(contacts)
   }
 }

@@ -2,6 +2,8 @@
  * A member that is silent on its peer port is down or cut off, and the others cannot tell which. So before `auth enable` or a
  * removal goes on without it, they ask at its client URLs too. A response can only stop the call: it proves that the member runs,
  * and that the call would have a wrong result.
+ *
+ * `Liveness` cannot tell: all its evidence comes through peer ports, and the report has what changed after the contact was lost.
  */
 import { formatId, isQuorateError, type NodeId, parseShaped, QuorateError } from '../../base/util/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
