@@ -13,9 +13,15 @@ export function shownValue(bytes: Uint8Array): string {
   return text === undefined ? shownText(bytes) : shownLines(text).replaceAll('\t', '\\t')
 }
 
-/** Escapes control characters, except for line feeds and tabs, and what is invisible or changes the direction of text. */
+/**
+ * Escapes control characters, except for line feeds and tabs, Unicode's line and paragraph separators, and what is invisible or
+ * changes the direction of text.
+ */
 export function shownLines(text: string): string {
-  return text.replaceAll(/[^\P{Cc}\n\t]|\p{Cf}/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)
+  return text.replaceAll(
+    /[^\P{Cc}\n\t]|[\p{Cf}\p{Zl}\p{Zp}]/gu,
+    (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`,
+  )
 }
 
 /**
@@ -24,5 +30,7 @@ export function shownLines(text: string): string {
  */
 export function shownJson(value: unknown): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  return JSON.stringify(value).replaceAll(/\p{Cc}|\p{Cf}/gu, (sign) => sign.split('').map(escaped).join(''))
+  return JSON.stringify(value).replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (sign) =>
+    sign.split('').map(escaped).join(''),
+  )
 }

@@ -5,8 +5,8 @@ import { RecordPrinter } from '../../cli/topics/record-printer.ts'
 import { createNodeTime } from '../platform/index.ts'
 import { print, printBytes, printMessage } from './terminal.ts'
 
-const text = 'a\u001b]52;c;aGk=\u0007\u009b2J\r\u202e\tb\nc'
-const shown = 'a\\u{1b}]52;c;aGk=\\u{7}\\u{9b}2J\\u{d}\\u{202e}\tb\nc'
+const text = 'a\u001b]52;c;aGk=\u0007\u009b2J\r\u202e\u2028\u2029\tb\nc'
+const shown = 'a\\u{1b}]52;c;aGk=\\u{7}\\u{9b}2J\\u{d}\\u{202e}\\u{2028}\\u{2029}\tb\nc'
 
 /** What `work` writes before its first wait. The runner of the tests uses the same stream afterwards. */
 function written(t: TestContext, stream: NodeJS.WriteStream, isTTY: boolean, work: () => unknown): string {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { diffLines, indentJson } from '../../base/text/index.ts'
 import { beginningOf, fromAddress, hexLines, lockOf, nameOf, textOf, toAddress } from './page/bytes.ts'
+import { escapedLines } from './page/escapes.ts'
 import { durationText, sizeText } from './page/format.ts'
 import { healthOf } from './page/health.ts'
 import { ownerCount } from './page/lock-owners.ts'
@@ -182,4 +183,8 @@ test('a long text is shown in short pieces of whole characters, which end with l
     ['ab 😀 ', 'ab cd '].map((word) => fitsTextField(word.repeat(20_000))),
     [false, true],
   )
+})
+
+test('the data of a job shows its invisible characters, except for line feeds and tabs', () => {
+  assert.equal(escapedLines('a\u0007\u202e\u2028\u2029\n\t'), 'a\\u{7}\\u{202e}\\u{2028}\\u{2029}\n\t')
 })

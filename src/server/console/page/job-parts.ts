@@ -2,22 +2,13 @@
 import { type ComponentChild, h } from 'preact'
 import type { Page } from '../queue-data.ts'
 import { addressText } from './address.ts'
+import { escaped } from './escapes.ts'
 import { pagerView } from './list-parts.ts'
 import { localTimeText } from './record-choice.ts'
 
 export const none = '–'
 /** The earlier pages that an address remembers. From the oldest of them, Previous leads to the first page. */
 const trailMax = 40
-
-/** Writes out control characters, except for line feeds and tabs, and what is invisible or changes the direction of text. */
-export function escapedLines(text: string): string {
-  return text.replaceAll(/[^\P{Cc}\n\t]|\p{Cf}/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)
-}
-
-/** As `escapedLines`, in one line. */
-export function escaped(text: string): string {
-  return escapedLines(text).replaceAll('\n', '\\n').replaceAll('\t', '\\t')
-}
 
 export function codeView(text: string | undefined): ComponentChild {
   return text === undefined ? none : h('code', {}, escaped(text))

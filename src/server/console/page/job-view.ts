@@ -4,18 +4,9 @@ import type { StepReport } from '../../job-reports/index.ts'
 import type { JobDetails } from '../queue-data.ts'
 import type { Tools } from './actions.ts'
 import { addressText } from './address.ts'
+import { escaped, escapedLines } from './escapes.ts'
 import { countText, sizeText } from './format.ts'
-import {
-  codeView,
-  escaped,
-  escapedLines,
-  jobLink,
-  none,
-  sectionView,
-  stateView,
-  timeText,
-  trailPagerView,
-} from './job-parts.ts'
+import { codeView, jobLink, none, sectionView, stateView, timeText, trailPagerView } from './job-parts.ts'
 import { blockView, factsView, selectView, tableView } from './list-parts.ts'
 import type { Choose } from './named-screen.ts'
 import { letterAction, removals } from './queue-actions.ts'

@@ -2,16 +2,9 @@ import { type ComponentChild, h } from 'preact'
 import type { StateName } from '../../job-reports/index.ts'
 import type { Part, QueueDetails, QueuesReport, Quota, ReportedQueue } from '../queue-data.ts'
 import type { Tools } from './actions.ts'
+import { escaped } from './escapes.ts'
 import { countText, durationText, sizeText } from './format.ts'
-import {
-  codeView,
-  escaped,
-  lastOfTrail,
-  sectionView,
-  stateView,
-  timeText,
-  trailPagerView,
-} from './job-parts.ts'
+import { codeView, lastOfTrail, sectionView, stateView, timeText, trailPagerView } from './job-parts.ts'
 import { jobView, type OpenJob } from './job-view.ts'
 import { columnsOfState, jobsView } from './jobs-view.ts'
 import { factsView, tableView } from './list-parts.ts'
