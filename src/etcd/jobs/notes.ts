@@ -24,6 +24,8 @@ export function noteFailure(state: JobState, job: Job, error: string, stack: str
   changeNotes(state, job, { failures, stack: shortened(stack, jobLimits.stackLength) })
 }
 
+/** Returns at most `lengthMax` UTF-16 units of a text, without cutting a surrogate pair. A lone surrogate becomes U+FFFD. */
 export function shortened(text: string, lengthMax: number): string {
-  return text.slice(0, lengthMax).toWellFormed()
+  const cutsPair = (text.codePointAt(lengthMax - 1) ?? 0) > 0xffff
+  return text.slice(0, cutsPair ? lengthMax - 1 : lengthMax).toWellFormed()
 }
