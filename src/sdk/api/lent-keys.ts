@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
-/** The calls of a transaction. Only job queues use the last one. */
+/** The calls of a transaction. Only job queues use the last two. */
 const callNames = [
   'get',
   'getText',
@@ -17,6 +17,7 @@ const callNames = [
   'cancelJob',
   'postponeJob',
   'committer',
+  'hasFailedWith',
 ] as const
 
 type Call = (...given: unknown[]) => unknown

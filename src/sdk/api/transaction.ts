@@ -24,6 +24,8 @@ export interface OpenTransaction extends KeyTransaction {
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result>
   /** Returns the committer of this run, which the first call creates. A run without a committer commits through the store. */
   committer<Own extends Committer>(create: () => Own): Own
+  /** Whether a read or deferred work of this run has failed with this error. */
+  hasFailedWith(error: unknown): boolean
   /** Calls `listener` when this run ends: with undefined if it has committed, and otherwise with the error. */
   onEnd(listener: (error: unknown) => void): void
 }

@@ -163,6 +163,18 @@ story('conflicts of a commit use up no attempt', async (s) => {
   assert.deepEqual([await stateOf(s), await s.complete(s.adder.keys.getJson('billed'))], ['finished', 1])
 })
 
+story('a handler that catches the conflict of its commit finishes its job', async (s) => {
+  const disturbed = async (keys: TransactionKeys): Promise<void> => {
+    await bill(keys)
+    await s.adder.keys.runTransaction(async (other) => other.putJson('billed', 0))
+  }
+  const codes: unknown[] = []
+  await s.worker('w', (job) => job.commit(disturbed).catch((error) => codes.push(error.code)))
+  await s.complete(s.adder.jobs.add('invoice', { id: 'a' }))
+  await s.untilState('a', 'finished')
+  assert.deepEqual(codes, ['conflict'])
+})
+
 story('a late call in a commit fails it, although the transaction is still open', async (s) => {
   let late: Promise<void> | undefined
   const forgetful = async (keys: TransactionKeys): Promise<void> => {
@@ -186,4 +198,42 @@ story('a call for a job that fails without being awaited fails its transaction',
   })
   await assert.rejects(s.complete(refused), /the status is secret/)
   assert.equal(await stateOf(s), undefined)
+})
+
+story('a read of a commit that the cluster fails uses up no attempt, and finishes no job', async (s) => {
+  const refused = new Set<string>()
+  /** Bills after a read, which fails in the first run. */
+  const billAfter =
+    (id: string, read: (keys: TransactionKeys) => Promise<unknown>) => async (keys: TransactionKeys) => {
+      if (!refused.has(id)) program.line.refusal = new QuorateError('no-leader', 'the majority is lost')
+      refused.add(id)
+      await read(keys).finally(() => {
+        program.line.refusal = undefined
+      })
+      await bill(keys)
+    }
+  const readKey = (keys: TransactionKeys) => keys.get('price')
+  const calls: Record<string, (job: RunningJob<string>) => Promise<unknown>> = {
+    commit: (job) => job.commit(billAfter(job.id, readKey)),
+    caught: (job) => job.commit(billAfter(job.id, readKey)).catch(() => undefined),
+    commitStep: (job) => job.commitStep('bill', billAfter(job.id, readKey)),
+    status: (job) => job.commit(billAfter(job.id, (keys) => keys.cancelJob(program.jobs, 'reminder'))),
+    // A timeout of the handler's own work is no failure of the cluster.
+    own: (job) =>
+      job.commit(() => Promise.reject(new QuorateError('timeout', 'another job is still running'))),
+  }
+  const { program } = await s.worker('w', (job): unknown => calls[job.id]?.(job), { ...quiet, attempts: 1 })
+  const ends: string[] = []
+  for (const id of Object.keys(calls)) {
+    await s.complete(s.adder.jobs.add('invoice', { id }))
+    const statuses = await s.complete(Array.fromAsync(s.adder.jobs.watch(id)))
+    ends.push(`${id} ${statuses.at(-1)?.state} ${await s.complete(s.adder.keys.getJson('billed'))}`)
+  }
+  assert.deepEqual(ends, [
+    'commit finished 1',
+    'caught finished 2',
+    'commitStep finished 3',
+    'status finished 4',
+    'own dead 4',
+  ])
 })

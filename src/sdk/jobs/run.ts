@@ -1,6 +1,6 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
 import { copyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { FailRun, JobOperation, JobRun, JobWait, RunId } from '../../etcd/codec/index.ts'
+import type { FailRun, JobChild, JobOperation, JobRun, JobWait, RunId } from '../../etcd/codec/index.ts'
 import { jobLimits, shortened } from '../../etcd/jobs/index.ts'
 import { type OpenTransaction, refuseOptions } from '../api/index.ts'
 import { isTraced, traceProcess } from '../tracing/index.ts'
@@ -56,8 +56,8 @@ export class Run implements StepHost {
   #isSendingProgress = false
   #timers: Timer[] | undefined
   #committing: Promise<unknown> | undefined
-  /** The last error with which the cluster has failed a change of this run. It does not use up an attempt. */
-  #clusterError: unknown
+  /** The errors with which the cluster has failed the calls of this run. They use up no attempt. */
+  #clusterErrors: Set<unknown> | undefined
   #sleepsIn: readonly JobWait[] | undefined
   #isCommitted = false
   /** The server has refused a change because the job is cancelled, so the work of the handler is incomplete. */
@@ -240,8 +240,8 @@ export class Run implements StepHost {
     if (this.#isLost) return undefined
     if ('error' in ending) return this.#afterError(ending.error, ending.step, job)
     // The handler has caught the failure of its commit, and the job must not finish without those keys.
-    if (this.#clusterError !== undefined && !isQuorateError(this.#clusterError, 'conflict'))
-      return this.#failure(this.#clusterError, { keepsAttempt: true })
+    const caught = this.#clusterErrors?.values().find((error) => !isQuorateError(error, 'conflict'))
+    if (caught !== undefined) return this.#failure(caught, { keepsAttempt: true })
     try {
       return this.#finish(ending.result)
     } catch (error) {
@@ -254,8 +254,7 @@ export class Run implements StepHost {
     if (error instanceof RetryRequest)
       return this.#failure(error, { keepsAttempt: true, delayMs: error.delayMs, stack: '' })
     if (step !== undefined) return this.#failure(error, { isPermanent: true, step })
-    if (error !== undefined && error === this.#clusterError)
-      return this.#failure(error, { keepsAttempt: true })
+    if (this.isClusterError(error)) return this.#failure(error, { keepsAttempt: true })
     const { guarded, retryIf } = this.#settings
     return this.#failure(error, { isPermanent: guarded('retryIf', () => retryIf?.(error, job)) === false })
   }
@@ -336,9 +335,14 @@ export class Run implements StepHost {
       return await client.keys.runTransaction(async (keys) => {
         isSent = false
         this.requireLock()
-        const result = await work(keys)
+        const transaction = keys as unknown as OpenTransaction
+        const result = await Promise.try(work, keys).catch((error: unknown) => {
+          // The handler's own work can throw the same codes, and that must use up attempts.
+          if (transaction.hasFailedWith(error)) this.#noteClusterError(error)
+          throw error
+        })
         this.requireLock()
-        TransactionJobs.of(keys as unknown as OpenTransaction, client).operations.push(operationOf(result))
+        TransactionJobs.of(transaction, client).operations.push(operationOf(result))
         isSent = true
         return result
       })
@@ -357,8 +361,28 @@ export class Run implements StepHost {
     }
   }
 
+  async readChildren(step: string, first: number): Promise<readonly JobChild[]> {
+    const request = { queue: this.queue.name, number: this.message.number, step, first, limit: 0 }
+    try {
+      return (await this.queue.client.read('children', request)).children
+    } catch (error) {
+      this.#noteClusterError(error)
+      throw error
+    }
+  }
+
+  isClusterError(error: unknown): boolean {
+    return this.#clusterErrors?.has(error) === true
+  }
+
+  #noteClusterError(error: unknown): void {
+    if (!isOfCluster(error)) return
+    this.#clusterErrors ??= new Set()
+    this.#clusterErrors.add(error)
+  }
+
   #noteRefusal(error: unknown): void {
-    if (isOfCluster(error)) this.#clusterError = error
+    this.#noteClusterError(error)
     this.#isRefused ||= isQuorateError(error, 'cancelled')
   }
 

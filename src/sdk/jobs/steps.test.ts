@@ -1,8 +1,9 @@
 // Steps, sleeps and events, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { forever, names, none, quiet, type Story, story } from '../../../test/support/jobs/job-story.ts'
-import { QuorateError } from '../../base/util/index.ts'
+import test from 'node:test'
+import { forever, names, none, quiet, Story, story } from '../../../test/support/jobs/job-story.ts'
+import { type ErrorCode, QuorateError } from '../../base/util/index.ts'
 import type { JobWorker, RunningJob, TransactionKeys, WorkOptions } from './index.ts'
 
 const dayMs = 86_400_000
@@ -230,6 +231,18 @@ story('a race of waits has the same winner in later runs, when all of them are d
     assert.ok(seen.length > 1 && seen.every((each) => each === id), `${id}: ${seen}`)
 })
 
+story('a race of the steps of one run has the same winner in later runs', async (s) => {
+  const winners: string[] = []
+  await begin(s, async (job) => {
+    const after = (name: string, ms: number) =>
+      job.step(name, () => s.cluster.scheduler.wait(ms).then(() => name))
+    winners.push(await Promise.race([after('slow', 500), after('fast', 100)]))
+    await job.sleep('afterwards', 1_000)
+  })
+  await s.untilState('a', 'finished')
+  assert.deepEqual(winners, ['fast', 'fast'])
+})
+
 story('a commit that fails after a race is retried, and the job does not sleep for the loser', async (s) => {
   await begin(s, async (job) => {
     const answer = await Promise.race([job.waitForEvent('yes'), job.waitForEvent('no')])
@@ -280,6 +293,15 @@ story('a handler that goes on while its job sleeps is reported', async (s) => {
   })
   await s.cluster.pass(2_000)
   assert.match(String(errors), /the handler has gone on while its job sleeps in yes/)
+})
+
+story('a handler that ends with its signal when its job sleeps is not reported', async (s) => {
+  const errors: unknown[] = []
+  const handler: Handler = (job) =>
+    Promise.race([job.waitForEvent('yes'), once(job.signal, 'abort').then(() => job.signal.throwIfAborted())])
+  await begin(s, handler, { onError: (error) => errors.push(error) })
+  await s.cluster.pass(2_000)
+  assert.deepEqual([await s.stateOf('a'), errors], ['sleeping', []])
 })
 
 story('a wait that loses several races wins the same one in each run', async (s) => {
@@ -350,6 +372,47 @@ story('the error of a step is recorded if the handler goes on after it', async (
   assert.deepEqual(ran, ['charge', 'cancel', 'charge'])
 })
 
+story('a caught error is recorded before its job sleeps, and before the next step begins', async (s) => {
+  const charged: string[] = []
+  const first = s.program('first')
+  const handlerOf =
+    (refund: () => unknown): Handler =>
+    async (job) => {
+      const grace = job.sleep('grace', 1_000)
+      try {
+        return await job.step('charge', () => charged.push(job.id) && assert.fail('declined'))
+      } catch {
+        await (job.id === 'sleeps' ? grace : job.step('refund', refund))
+        return 'unpaid'
+      }
+    }
+  await s.complete(s.adder.jobs.addAll(['sleeps', 'crashes'].map((id) => ({ id, data: '' }))))
+  const crash = (): Promise<never> => {
+    first.machine.kill()
+    return forever
+  }
+  await s.complete(first.jobs.work(handlerOf(crash), quiet))
+  await s.cluster.until(() => !first.machine.isRunning, 'the worker dies')
+  await deploy(s, handlerOf(String))
+  assert.deepEqual([await resultOf(s, 'sleeps'), await resultOf(s, 'crashes')], ['unpaid', 'unpaid'])
+  assert.deepEqual(charged, ['sleeps', 'crashes'])
+})
+
+story('an error that is rethrown after its compensation makes a dead letter at once', async (s) => {
+  let runCount = 0
+  await begin(s, async (job) => {
+    runCount++
+    await job
+      .step('charge', () => assert.fail('declined'))
+      .catch(async (error) => {
+        await job.step('cancel', () => undefined)
+        throw error
+      })
+  })
+  await s.untilState('a', 'dead')
+  assert.equal(runCount, 1)
+})
+
 story(
   'retryIf gets what a step has thrown, and a value that cannot be recorded is not made again',
   async (s) => {
@@ -402,23 +465,36 @@ story('a job waits for the calls that its handler has not awaited, and fails wit
 story('a handler does not catch the failures of the cluster, which use up no attempt', async (s) => {
   const program = s.program('w')
   const parts = program.queue('parts')
-  const calls: Record<string, (job: RunningJob<string>, refuse: () => void) => Promise<unknown>> = {
-    'outcome-unknown': (job, refuse) => job.commitStep('hold', async () => refuse()),
-    'disk-full': (job, refuse) => {
+  const [caught, reported]: [unknown[], unknown[]] = [[], []]
+  const wasStarted = new Set<string>()
+  const calls: Record<
+    string,
+    (job: RunningJob<string>, refuse: (code?: ErrorCode) => void) => Promise<unknown>
+  > = {
+    step: (job, refuse) => job.step('hold', () => refuse()),
+    commitStep: (job, refuse) => job.commitStep('hold', async () => refuse('outcome-unknown')),
+    'record of an error': async (job, refuse) => {
+      await job.step('charge', () => assert.fail('declined')).catch(() => refuse())
+      await job.step('cancel', () => undefined)
+    },
+    'new children': (job, refuse) => {
       refuse()
       return job.children('parts', parts, [{ data: '' }])
     },
+    'results of children': (job, refuse) => {
+      if (wasStarted.has(job.id)) refuse()
+      wasStarted.add(job.id)
+      return job.children('parts', parts, [{ data: '' }])
+    },
   }
-  const [caught, reported]: [unknown[], unknown[]] = [[], []]
   const handler: Handler = (job) => {
-    const code = job.id as 'disk-full'
-    const refuse = (): void => {
-      if (!reported.includes(code)) program.line.refusal = new QuorateError(code, 'says the test')
+    const refuse = (code: ErrorCode = 'disk-full'): void => {
+      if (!reported.includes(job.id)) program.line.refusal = new QuorateError(code, job.id)
     }
-    return calls[code]?.(job, refuse).catch((error) => caught.push(error))
+    return calls[job.id]?.(job, refuse).catch((error) => caught.push(error))
   }
   const onError = (error: unknown): void => {
-    reported.push((error as QuorateError).code)
+    reported.push((error as QuorateError).message)
     program.line.refusal = undefined
   }
   await s.complete(
@@ -429,6 +505,26 @@ story('a handler does not catch the failures of the cluster, which use up no att
     await s.untilState(id, 'finished')
   }
   assert.deepEqual([caught, reported], [[], Object.keys(calls)])
+})
+
+test('steps that a full quota refuses side by side use up no attempt', async () => {
+  const s = await Story.start<string>(1, ['--jobs-quota-bytes=1048576'])
+  const program = s.program('w')
+  const parts = program.queue('parts')
+  const large = [{ data: 'x'.repeat(300_000) }]
+  await s.complete(parts.addAll([...large, ...large, ...large]))
+  const handler: Handler = (job) =>
+    Promise.all(['one', 'two'].map((name) => job.children(name, parts, large)))
+  await s.complete(s.adder.jobs.add('', { id: 'a' }))
+  await s.complete(program.jobs.work(handler, { ...quiet, attempts: 1, backoffMs: dayMs }))
+  await s.cluster.pass(1_000)
+  assert.partialDeepStrictEqual(await s.complete(s.adder.jobs.get('a')), { state: 'delayed', attempts: 0 })
+})
+
+story('a handler catches a timeout of its own work in a commitStep', async (s) => {
+  const late = new QuorateError('timeout', 'another job is still running')
+  await begin(s, (job) => job.commitStep('book', () => Promise.reject(late)).catch((error) => error.code))
+  assert.equal(await resultOf(s), 'timeout')
 })
 
 story('a job does not finish without its keys if its handler catches a failure of the cluster', async (s) => {
@@ -467,6 +563,28 @@ story('a step that the stop of its worker aborts runs again, and is not compensa
   await deploy(s, handler)
   assert.deepEqual([await resultOf(s), ran], ['paid', ['charge', 'charge']])
 })
+
+story(
+  'a step that the stop of its worker aborts runs again at once, although its handler then sleeps',
+  async (s) => {
+    let chargeCount = 0
+    const handler: Handler = (job) => {
+      const grace = job.sleep('grace', dayMs)
+      const charge = async (): Promise<string> => {
+        if (++chargeCount > 1) return 'paid'
+        await once(job.signal, 'abort')
+        throw job.signal.reason
+      }
+      return job.step('charge', charge).catch(() => grace)
+    }
+    const old = await begin(s, handler)
+    await s.cluster.until(() => chargeCount > 0, 'the charge begins')
+    await s.complete(old.stop({ timeoutMs: 100 }))
+    assert.equal(await s.stateOf('a'), 'waiting')
+    await deploy(s, handler)
+    assert.equal(await resultOf(s), 'paid')
+  },
+)
 
 story('any event wakes a job that sleeps in a wait which a deploy has renamed', async (s) => {
   const old = await begin(s, (job) => job.waitForEvent('ok'))

@@ -14,7 +14,6 @@ import { booleanValue, invalid, optional, readFields } from '../arguments/index.
 import { traceSend } from '../tracing/index.ts'
 import type { ChildOutcome, TransactionKeys } from './contract.ts'
 import { errorOfRecord, recordOfError } from './errors.ts'
-import { isOfCluster } from './failures.ts'
 import { type CheckedJob, checkedJobs, type Queue, queues, traced } from './new-jobs.ts'
 import { callable, delay, jsonOf, shortText, timeout } from './options.ts'
 import { parsed, resultOf, stateNames } from './shown.ts'
@@ -41,6 +40,10 @@ export interface StepHost {
   ): Promise<Result>
   /** Writes an operation that speaks for the run. */
   write(operation: JobOperation): Promise<void>
+  /** Resolves with a page of the children of a step, from the index `first` on. */
+  readChildren(step: string, first: number): Promise<readonly JobChild[]>
+  /** Whether the cluster has failed one of these calls with this error. False for what the handler's own work has thrown. */
+  isClusterError(error: unknown): boolean
   /** Ends the run. The job sleeps until one of these is done, and its handler then runs again from its start. */
   suspend(waits: readonly JobWait[]): void
   /** Ends the run as if its handler had thrown. */
@@ -118,7 +121,7 @@ export class Steps {
    */
   #orEndRun<Result>(call: Promise<Result>): Promise<Result> {
     return call.catch((error: unknown) => {
-      if (!isOfCluster(error)) throw error
+      if (!this.#host.isClusterError(error)) throw error
       this.#host.fail(error)
       return new Promise<never>(() => undefined)
     })
@@ -240,13 +243,9 @@ export class Steps {
     return traceSend(queue.destination, add, () => ({ 'batch.message_count': total }))
   }
 
-  async #readChildren({ name: step, total }: JobStep): Promise<JobChild[]> {
-    const { queue, message } = this.#host
+  async #readChildren({ name, total }: JobStep): Promise<JobChild[]> {
     const children: JobChild[] = []
-    while (children.length < total) {
-      const request = { queue: queue.name, number: message.number, step, first: children.length, limit: 0 }
-      children.push(...(await queue.client.read('children', request)).children)
-    }
+    while (children.length < total) children.push(...(await this.#host.readChildren(name, children.length)))
     return children
   }
 

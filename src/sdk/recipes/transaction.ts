@@ -97,6 +97,8 @@ class Attempt implements TransactionKeys, OpenTransaction {
   /** For each key, the last work that topics and queues have deferred. */
   readonly #deferred = new Map<string, Promise<unknown>>()
   readonly #endListeners: ((error: unknown) => void)[] = []
+  /** The errors of its reads and of its deferred work. */
+  readonly #failures: unknown[] = []
   #committer: Committer | undefined
 
   constructor(environment: CoordinationEnvironment, signal: AbortSignal) {
@@ -223,7 +225,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
 
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
     const result = (this.#deferred.get(key) ?? Promise.resolve()).then(work)
-    result.catch(() => undefined)
+    result.catch((error: unknown) => this.#failures.push(error))
     this.#deferred.set(key, result)
     return result
   }
@@ -231,6 +233,10 @@ class Attempt implements TransactionKeys, OpenTransaction {
   committer<Own extends Committer>(create: () => Own): Own {
     this.#committer ??= create()
     return this.#committer as Own
+  }
+
+  hasFailedWith(error: unknown): boolean {
+    return this.#failures.includes(error)
   }
 
   onEnd(listener: (error: unknown) => void): void {
@@ -276,6 +282,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
       { success: [{ ...range, revision: this.#revision }] },
       { signal: this.#signal },
     )
+    reading.catch((error: unknown) => this.#failures.push(error))
     this.#firstRead ??= reading
     const { results, revision } = await reading
     if (this.#revision === 0) this.#revision = revision
