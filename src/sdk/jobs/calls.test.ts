@@ -395,3 +395,69 @@ story('jobs with ids are added together although they fit into no single request
   assert.ok((await s.complete(Promise.all(jobs))).every(({ isNew }) => isNew))
   await s.untilCounts({ ...none, pending: 6 })
 })
+
+story('addAll keeps its order and its ids over several requests, although responses are lost', async (s) => {
+  const { jobs, line } = s.adder
+  let responseCount = 0
+  line.faults = { delayMs: () => 1, losesResponse: () => ++responseCount % 3 === 0 }
+  const ids = names('x'.repeat(250), 600)
+  // The large ones end a request by its size, and the others by its count.
+  const first = ids.map((id, at) => ({ id, data: 'first'.padEnd(at % 200 < 3 ? 400_000 : 0) }))
+  const added = await s.complete(jobs.addAll([...first, ...ids.map((id) => ({ id, data: 'second' }))]))
+  assert.deepEqual(
+    added,
+    [true, false].flatMap((isNew) => ids.map((id) => ({ id, isNew }))),
+  )
+  const ran: string[] = []
+  await s.worker('w', ({ id, data }) => ran.push(`${id} ${data.trim()}`), { concurrency: 100 })
+  await s.cluster.until(() => ran.length === ids.length, 'all have run')
+  assert.deepEqual(
+    ran,
+    ids.map((id) => `${id} first`),
+  )
+})
+
+story('a job takes two entries of the log, also with an id and a result', async (s) => {
+  const jobs = s.adder.withResults<string>()
+  await s.complete(jobs.work(() => 'done'))
+  const entriesOf = async (id: string): Promise<number> => {
+    const appliedIndex = (): number => s.cluster.node(0).wired?.core.appliedIndex ?? 0
+    const before = appliedIndex()
+    await s.complete(jobs.add('', { id }).then(() => jobs.result(id)))
+    return appliedIndex() - before
+  }
+  await entriesOf('opens the session')
+  assert.equal(await entriesOf('a'), 2)
+})
+
+story('the wait before a retry doubles up to its limit, and gets up to a quarter more', async (s) => {
+  const starts: Record<string, number[]> = {}
+  const handler = ({ id }: Job<string>): never => {
+    starts[id] = [...(starts[id] ?? []), s.nowMs]
+    throw new Error('broken')
+  }
+  await s.worker('w', handler, { ...quiet, concurrency: 10, backoffMs: 1_000, backoffMsMax: 5_000 })
+  await s.add(names('job', 10))
+  await s.untilCounts({ ...none, dead: 10 })
+  for (const [at, [minMs, maxMs]] of (
+    [
+      [1_000, 1_250],
+      [2_000, 2_500],
+      [4_000, 5_000],
+      [5_000, 5_000],
+    ] as const
+  ).entries()) {
+    const waits = Object.values(starts).map((times) => (times[at + 1] ?? 0) - (times[at] ?? 0))
+    const [shortestMs, longestMs] = [Math.min(...waits), Math.max(...waits)]
+    assert.ok(shortestMs >= minMs && longestMs < maxMs + 50, String(waits))
+    assert.ok(longestMs - shortestMs >= (maxMs - minMs) / 2, `they return together: ${waits}`)
+  }
+})
+
+story('a dead letter has the beginning of a long error', async (s) => {
+  await s.worker('w', ({ data }) => Promise.reject(new Error(data)), { ...quiet, attempts: 1 })
+  await s.add(['é'.repeat(50_000)])
+  await s.untilCounts({ ...none, dead: 1 })
+  const [{ error, stack } = assert.fail()] = await s.deadLetters()
+  assert.deepEqual([error, stack.length], ['é'.repeat(1_000), 16_000])
+})

@@ -95,7 +95,12 @@ describe('the permissions of a queue', () => {
     const grants = topicGrants.flatMap((topic) =>
       keyGrants.map((keys) => [`${topic}-${keys}`, topic, keys] as const),
     )
-    for (const [user, operation, keys] of [...grants, ['dismissed', 'read', 'READWRITE'] as const]) {
+    const others = [
+      ['dismissed', 'read', 'READWRITE'],
+      ['all-READ', 'all', 'READ'],
+      ['all-READWRITE', 'all', 'READWRITE'],
+    ] as const
+    for (const [user, operation, keys] of [...grants, ...others]) {
       await addUser(user, keys)
       const rule = {
         resource: 'topic',
@@ -141,6 +146,48 @@ describe('the permissions of a queue', () => {
           }
         }
       }
+  })
+
+  test('without write access to the keys, a worker, a drain and a removal of dead letters change nothing', async () => {
+    const own = node.jobs<string>('mails')
+    await own.drain()
+    await own.addAll(['retried', 'deleted'].map((id) => ({ id, data: id })))
+    const worker = await own.work(() => assert.fail('broken'), { attempts: 1, onError: () => undefined })
+    await assert.rejects(own.result('deleted'), { code: 'job-failed' })
+    await worker.stop()
+    await own.add('waiting')
+    const before = await own.stats()
+    const jobs = clientOf('all-READ').jobs<string>('mails')
+    for (const call of [
+      () => jobs.work(() => undefined),
+      () => jobs.drain({ delayed: true }),
+      () => jobs.retryDeadLetters(),
+      () => jobs.deleteDeadLetters(),
+    ])
+      await assert.rejects(call(), { code: 'permission-denied' })
+    assert.deepEqual(await own.stats(), before)
+
+    const allowed = clientOf('all-READWRITE').jobs<string>('mails')
+    assert.equal(await allowed.retryDeadLetters({ where: ({ id }) => id === 'retried' }), 1)
+    assert.equal(await allowed.deleteDeadLetters(), 1)
+  })
+
+  test('a refused call does not fail the others of its request', async () => {
+    const client = clientOf('write-none')
+    const outcomes = await Promise.allSettled(
+      ['others', 'mails', 'secrets', 'mails'].map((queue) => client.jobs(queue).add('plain')),
+    )
+    assert.deepEqual(
+      outcomes.map((each) =>
+        each.status === 'fulfilled' ? each.value.isNew : /\w+\.jobs/.exec(each.reason)?.[0],
+      ),
+      ['others.jobs', true, 'secrets.jobs', true],
+    )
+  })
+
+  test('a worker without access to the keys is told which ones it needs', async () => {
+    const jobs = clientOf('read-none').jobs('mails')
+    await assert.rejects(jobs.work(String), { code: 'permission-denied', message: /mails\.jobs\// })
   })
 
   test('a handler needs the permissions for the keys that it commits, and for the queue of its children', async () => {

@@ -390,3 +390,41 @@ slowStory('a job that ends while the majority is lost is finished when it is bac
   await s.cluster.startAll()
   assert.deepEqual([await s.complete(result), runCount], ['done', 1])
 })
+
+story('an interrupted job has its worker to itself in its last two runs', async (s) => {
+  await s.add(['a', 'b', 'c'])
+  const rounds: string[] = []
+  for (const name of names('w', 3)) {
+    const ran: string[] = []
+    const options = { concurrency: 3, interruptions: 3 }
+    const { program } = await s.worker(name, ({ data }) => ran.push(data) && forever, options)
+    await s.cluster.pass(1_000)
+    program.machine.kill()
+    await s.cluster.pass(32_000)
+    rounds.push(ran.join(''))
+  }
+  assert.deepEqual(rounds, ['abc', 'a', 'a'])
+  assert.deepEqual(await s.complete(s.adder.jobs.counts()), { ...none, pending: 2, dead: 1 })
+})
+
+story(
+  'a worker that hangs while its queue is deleted takes the jobs of a new one, with the old ids',
+  async (s) => {
+    const { jobs, client } = s.adder
+    const ran: string[] = []
+    const { program } = await s.worker('w', ({ data }) => ran.push(data), quiet)
+    await s.complete(jobs.add('old', { id: 'a', delayMs: 50_000 }).then(() => jobs.pause()))
+    program.machine.pause()
+    await s.cluster.pass(35_000)
+    await s.complete(client.writer.write({ kind: 'obliterate', obliterate: { queue: jobs.name } }))
+    await s.complete(
+      jobs.addAll([
+        { id: 'a', data: 'new' },
+        { data: 'later', delayMs: 20_000 },
+      ]),
+    )
+    program.machine.resume()
+    await s.untilCounts(none)
+    assert.deepEqual(ran, ['new', 'later'])
+  },
+)

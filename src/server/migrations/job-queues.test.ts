@@ -334,3 +334,17 @@ for (const isWhole of [true, false])
       [undefined, isWhole],
     )
   })
+
+test('a dead letter of a share group keeps the id of its job, but one from another topic gets its own', async () => {
+  const story = await BridgedCluster.start(1)
+  const { reveal } = await planOldQueue(story)
+  const letterFrom = (topic: string) =>
+    recordOf('mail', { '__dlq.errors.topic': topic, '__dlq.errors.partition': 0, '__dlq.errors.offset': 3 })
+  await story.append(dead, [letterFrom(normal), letterFrom('orders')])
+  await reveal()
+  const checksum = crc32c(utf8Encode('mail')).toString(16)
+  assert.deepEqual(
+    (await story.list(queue, 'dead')).map(({ status }) => status?.id),
+    [`${story.topic(normal).id}-0-3-${checksum}`, `${story.topic(dead).id}-0-1-${checksum}`],
+  )
+})
