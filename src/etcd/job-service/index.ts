@@ -9,11 +9,11 @@
  * 3. A slow client blocks only its own stream, and what waits for it is bounded.
  * 4. Only the leader proposes work that is due. A stale proposal changes nothing.
  *
- * Files in reading order: `contract`, `service`, `permissions`, `job-log`; `work-feed` and `status-feed` (the streams);
- * `job-clock` with `occurrences` and `local-clock` (times and schedules).
+ * Files in reading order: `contract`, `service` with `service-parts`, `writes`, `permissions`, `job-log`; `streams` with
+ * `work-feed` and `status-feed`; `job-clock` with `occurrences` and `local-clock` (times and schedules).
  */
 export { type Feed, type JobCaller, notMigratedText, type Sink } from './contract.ts'
-export { nodeItself } from './job-log.ts'
+export { nodeItself, orThrow } from './job-log.ts'
 export { calendarOf } from './occurrences.ts'
 export { JobPermissions, mayUse, topicOfQueue, workerKeysOf } from './permissions.ts'
-export { JobService, orThrow } from './service.ts'
+export { JobService } from './service.ts'

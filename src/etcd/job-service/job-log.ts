@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { JobResult, JobsCommand } from '../codec/index.ts'
 import type { JobReads } from '../jobs/index.ts'
 import { additionName, currentAccessVersion, encodeCommand, type SessionStamp } from '../mvcc/index.ts'
@@ -72,4 +72,11 @@ export class JobLog {
 /** For work that is tried again anyway. Any other error is a bug. */
 export function ignoreFailure(error: unknown): void {
   if (!isQuorateError(error)) throw error
+}
+
+/** Throws the error of a result. */
+export function orThrow<Result extends Pick<JobResult, 'error'> | undefined>(result: Result): Result {
+  if (result?.error !== undefined)
+    throw new QuorateError(result.error.code as ErrorCode, result.error.message)
+  return result
 }

@@ -12,7 +12,9 @@
  * 1. A migration can be interrupted at any point, and then runs again.
  * 2. A migration recognises old data by its form, because it can also come from a backup or from an older node.
  *
- * `job-queues` reads with `old-job-records` and `old-job-keys`, and writes with `key-changes` and server/job-bridge.
+ * The files of `job-queues` in reading order: `migrating-node`; `old-job-records` and `old-job-keys` (the old format);
+ * `job-queues` (the steps at the leader); `old-key-copier` with `key-changes`; `old-job-translation` (for server/job-bridge,
+ * which copies the records); `migration-gate` (the requests that wait).
  *
  * Old data that is only read needs no migration. Its decoder is beside the current one: see docs/internals/formats.
  */
