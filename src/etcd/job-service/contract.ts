@@ -13,7 +13,7 @@ export interface JobNode {
   readonly core: ConsistentCoreReads
   readonly time: Time
   readonly logger: Logger
-  /** Default: everybody may do everything. */
+  /** The users and their permissions. Without it, everybody may do everything. */
   readonly users?: AccessControl | undefined
   readonly quotaBytes: number
   /** Whether the node is so short of disk space or memory that it takes no more jobs. */
@@ -30,15 +30,16 @@ export interface JobCaller {
   readonly guard?: ProposeOptions['guard']
 }
 
+/** The part of a transaction that changes keys and the catalog. */
 export interface JobKeys {
   readonly transaction: TransactionOperation
   readonly additions: readonly CatalogAddition[]
 }
 
 export interface JobWriteOptions {
-  /** Makes the operations a transaction. It may only put and delete keys, and has no `failure`. */
+  /** The keys that change together with the operations, all or nothing. It may only put and delete keys, and has no `failure`. */
   readonly transaction?: TransactionOperation | undefined
-  /** The transaction also appends them to their topics. */
+  /** The records that the transaction appends to their topics. */
   readonly records?: readonly JobRecord[] | undefined
   readonly session?: SessionStamp | undefined
 }
@@ -52,18 +53,21 @@ export interface JobRecord {
   readonly timestamp?: number
 }
 
-/** A worker knows by these words that its queue is being migrated, however long that takes. */
+/** Part of the error for a queue that is being migrated. A worker that finds it there keeps waiting, without a time limit. */
 export const notMigratedText = 'of an earlier release is not migrated yet'
 
 /** What the service needs of the topics. */
 export interface JobTopics {
-  /** Lets `decide` propose a command that has the records in its additions. `suffix` is undefined if it has added none. */
+  /**
+   * Appends records through the outbox. `decide` gets them as additions to the catalog, and proposes the command that has them.
+   * The `suffix` of its decision is undefined if that command has changed nothing.
+   */
   transact<Decision extends { readonly revision: number; readonly suffix: string | undefined }>(
     records: readonly JobRecord[],
     timeoutMs: number,
     decide: (additions: readonly CatalogAddition[], timeoutMs: number) => Promise<Decision>,
   ): Promise<{ readonly decision: Decision }>
-  /** The id of a topic, or undefined if there is none. */
+  /** Returns the id of a topic, or undefined if there is none. */
   idOf(topic: string): string | undefined
   /**
    * Resolves when the jobs that an earlier release has left in the topics of this queue are copied. Undefined: there are none.
@@ -72,7 +76,7 @@ export interface JobTopics {
   migrated(queue: string, timeoutMs: number): Promise<void> | undefined
 }
 
-/** The responses of a stream. */
+/** Takes the responses of a stream to its client. */
 export interface Sink<Response> {
   /** Returns false if the client has to read first. The stream then waits for `Feed.resume`. */
   send(response: Response): boolean
@@ -80,8 +84,9 @@ export interface Sink<Response> {
   fail(error: unknown): void
 }
 
-/** An open stream. */
+/** An open stream, as its transport controls it. */
 export interface Feed {
+  /** The client has read enough, so the stream may send again. */
   resume(): void
   /** The client has gone, or wants no more. */
   close(): void

@@ -10,15 +10,15 @@ const leaderPollMs = 100
 const retryMs = 250
 /** Schedules whose occurrences are proposed at the same time. */
 const schedulesMax = 32
-/** The occurrences of one command. */
+/** Limits the jobs that one command adds for a schedule. */
 const batch = { countMax: 50, bytesMax: 256 * 1024 } as const
 
-/** At the leader, it proposes a command whenever a queue has work that is due. The state machine has no other clock. */
+/** Proposes a command at the leader whenever a queue has work that is due. The state machine has no other clock. */
 export class JobClock {
   readonly #node: JobNode
   readonly #log: JobLog
   readonly #stopping = new AbortController()
-  /** Defined while the clock sleeps. */
+  /** The end of the latest sleep, and the function that ends it early. */
   #alarm: { readonly atMs: number; readonly wake: () => void } | undefined
 
   constructor(node: JobNode, log: JobLog) {
@@ -27,7 +27,7 @@ export class JobClock {
     void this.#run()
   }
 
-  /** The queues have changed. */
+  /** Wakes the clock if a command has made work due earlier. */
   changed(): void {
     const { jobs } = this.#node.core
     if (this.#alarm === undefined || Math.min(jobs.dueMs, jobs.scheduleDueMs) >= this.#alarm.atMs) return
@@ -35,7 +35,7 @@ export class JobClock {
     this.#alarm = undefined
   }
 
-  /** It does not wait for a proposal, which ends with the group. */
+  /** Returns at once. A proposal that is under way ends with the group. */
   stop(): void {
     this.#stopping.abort()
     this.#alarm?.wake()
@@ -61,7 +61,7 @@ export class JobClock {
     }
   }
 
-  /** Returns undefined if the time has come. */
+  /** Resolves at this time, or when the clock is woken. Returns undefined if the time has come. */
   #sleepUntil(atMs: number): Promise<void> | undefined {
     const { time } = this.#node
     if (atMs <= time.wallMs() || this.#stopping.signal.aborted) return undefined

@@ -4,16 +4,18 @@ import type { JobReads } from '../jobs/index.ts'
 import { additionName, currentAccessVersion, encodeCommand, type SessionStamp } from '../mvcc/index.ts'
 import type { JobCaller, JobKeys, JobNode } from './contract.ts'
 
-/** Attempts of a command while permissions change. */
+/** A command is proposed this often at most, if the permissions keep changing before it is applied. */
 const attemptsMax = 10
 /** The caller for what the node does by itself. */
 export const nodeItself: JobCaller = { timeoutMs: 7_000 }
 
+/** A command whose permissions are checked. */
 export interface Prepared extends Partial<JobsCommand> {
   readonly keys?: JobKeys | undefined
   readonly session?: SessionStamp | undefined
 }
 
+/** The outcome of an applied command. */
 export interface Decision {
   readonly results: readonly JobResult[]
   readonly revision: number
@@ -30,8 +32,8 @@ export class JobLog {
   }
 
   /**
-   * `prepare` checks the permissions and returns the command. It runs again if they change before the command is applied. Errors:
-   * those of a proposal, of the session, and of the keys.
+   * Resolves when the command is applied. `prepare` checks the permissions and returns the command. It runs again if they change
+   * before that. Errors: those of a proposal, of the session, and of the keys.
    */
   async propose({ timeoutMs, guard }: JobCaller, prepare: () => Prepared): Promise<Decision> {
     const node = this.#node
@@ -61,7 +63,10 @@ export class JobLog {
     if (!this.#node.group.isUpToDate) await this.#node.group.readBarrier({ timeoutMs })
   }
 
-  /** Runs `read` when no command is half applied, which is now in most cases. Error: `leader-changed` during a restore. */
+  /**
+   * Runs `read` when no command is half applied, which is now in most cases. Error: `leader-changed` while a snapshot replaces
+   * the state.
+   */
   async read<Result>(read: (jobs: JobReads) => Result): Promise<Result> {
     const { core, group } = this.#node
     while (core.isApplying) await group.waitApplied(() => !core.isApplying, nodeItself)
@@ -69,12 +74,12 @@ export class JobLog {
   }
 }
 
-/** For work that is tried again anyway. Any other error is a bug. */
+/** Ignores an expected failure of work that nothing depends on. Any other error is a bug, and is thrown. */
 export function ignoreFailure(error: unknown): void {
   if (!isQuorateError(error)) throw error
 }
 
-/** Throws the error of a result. */
+/** Returns a result, or throws its error. */
 export function orThrow<Result extends Pick<JobResult, 'error'> | undefined>(result: Result): Result {
   if (result?.error !== undefined)
     throw new QuorateError(result.error.code as ErrorCode, result.error.message)

@@ -12,14 +12,14 @@ export class LocalClock {
     this.#format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
   }
 
-  /** The latest local time that the clocks have shown by `timeMs`. It stands still while they repeat an hour. */
+  /** Returns the latest local time that the clocks have shown by `timeMs`. It stands still while they repeat an hour. */
   reachedBy(timeMs: number): number {
     const [earlierMs, offsetMs] = [this.#offsetAt(timeMs - dayMs), this.#offsetAt(timeMs)]
     if (earlierMs <= offsetMs) return timeMs + offsetMs
     return Math.max(timeMs + offsetMs, this.#changeAfter(timeMs - dayMs, timeMs) - 1 + earlierMs)
   }
 
-  /** When the clocks first show a local time, or jump over it. */
+  /** Returns when the clocks first show a local time, or jump over it. */
   firstReaching(localMs: number): number {
     const [earlierMs, laterMs] = [this.#offsetAt(localMs - dayMs), this.#offsetAt(localMs + dayMs)]
     if (earlierMs === laterMs) return localMs - earlierMs
@@ -27,7 +27,7 @@ export class LocalClock {
     return localMs - earlierMs < changeMs ? localMs - earlierMs : Math.max(changeMs, localMs - laterMs)
   }
 
-  /** The first time with another offset than `fromMs` has. `untilMs` must have one. */
+  /** Returns the first time whose offset differs from that at `fromMs`. `untilMs` must have one. */
   #changeAfter(fromMs: number, untilMs: number): number {
     const offsetMs = this.#offsetAt(fromMs)
     let [sameMs, otherMs] = [Math.floor(fromMs), Math.floor(untilMs)]

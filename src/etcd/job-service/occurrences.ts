@@ -9,13 +9,13 @@ export type Timing = { readonly cron: string; readonly timeZone: string; readonl
 /** Returns the first occurrence after a time, or undefined if there is none. */
 export type Calendar = (afterMs: number) => number | undefined
 
-/** Error `invalid-argument`, for the expression or the time zone. */
+/** Returns the calendar of a schedule. Error `invalid-argument`, for the expression or the time zone. */
 export function calendarOf(timing: Timing): Calendar {
   if (timing.cron === '') return (afterMs) => (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
   const { cron, timeZone } = timing
   const clock = checked(`timeZone ${JSON.stringify(timeZone)}`, () => new LocalClock(timeZone))
   return checked(`cron ${JSON.stringify(cron)}`, (): Calendar => {
-    // The library would take it for a single date.
+    // Croner would take an expression with a colon for a single date.
     if (cron.includes(':')) throw new Error('it has a colon')
     const { Cron, CronPattern } = loadCroner()
     // `0/5` is Quartz' way to write `0-59/5`.
@@ -26,7 +26,8 @@ export function calendarOf(timing: Timing): Calendar {
     }
     // An expression for every hour keeps its distance when the clocks change.
     if (new CronPattern(cron, undefined, syntax).hour.every(Boolean)) return inZone(timeZone)
-    // Any other names times of the day, and each comes once: when the clocks first reach it. Croner drops or doubles some.
+    // Any other expression names times of the day, and each comes once: when the clocks first reach it. Croner drops or doubles
+    // some.
     const nextLocal = inZone('UTC')
     return (afterMs) => {
       const localMs = nextLocal(clock.reachedBy(afterMs))
@@ -44,7 +45,10 @@ function checked<Result>(what: string, parse: () => Result): Result {
   }
 }
 
-/** The occurrences to run now, if the one at `firstMs` is due: up to `countMax` from there on, or only the last that is due. */
+/**
+ * Returns the occurrences to run now, if the one at `firstMs` is due: up to `countMax` from there on, or only the last that is
+ * due.
+ */
 export function dueOccurrences(
   next: Calendar,
   {

@@ -27,7 +27,10 @@ export function topicOfQueue(queue: string): string {
   return `${queue}.jobs`
 }
 
-/** Returns a key for each queue in which a lease keeps a worker alive. Who may not write it must not end that lease. */
+/**
+ * Returns a key for each queue in which a lease keeps a worker alive. A client needs write access to all of them to revoke that
+ * lease, as if they were attached to it.
+ */
 export function workerKeysOf({ jobs }: ConsistentCoreReads, lease: bigint): Uint8Array[] {
   return jobs.queuesOfLease(lease).map((queue) => utf8Encode(`${topicOfQueue(queue)}/`))
 }
@@ -47,7 +50,10 @@ export class JobPermissions {
     return this.#node.users?.version ?? 0
   }
 
-  /** Returns the checks for a client, or undefined if it may do everything. They hold for this turn only. */
+  /**
+   * Returns the checks for a client, or undefined if it may do everything. They cache what has passed, so they must not be kept
+   * across an `await`.
+   */
   of({ identify }: Pick<JobCaller, 'identify'>): Checks | undefined {
     const { users, core } = this.#node
     if (users?.isEnabled !== true || identify === undefined) return undefined
@@ -89,6 +95,7 @@ export class JobPermissions {
   }
 }
 
+/** The permission checks for one client. Each throws `permission-denied`. */
 export interface Checks {
   use(wanted: Use, queue: string): void
   operation(operation: JobOperation): void

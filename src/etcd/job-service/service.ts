@@ -93,7 +93,10 @@ export class JobService {
     return orThrow(results[0])?.changed === true
   }
 
-  /** One step of the restore of a queue, for root. Without a source it only reads. Errors: its refusal, those of a proposal. */
+  /**
+   * Applies one step of the restore of a queue, and resolves with its progress. A step without a source only reads that. The
+   * caller must have checked that the client is root. Errors: its refusal, those of a proposal.
+   */
   async restore(caller: JobCaller, step: RestoreCommand): Promise<RestoreQueueResponse> {
     validateRestore(step)
     for (const entry of step.entries) if (entry.kind === 'schedule') calendarOf(entry.schedule)

@@ -13,14 +13,14 @@ import { type JobReads, jobLimits } from '../jobs/index.ts'
 import type { Feed, Sink } from './contract.ts'
 import type { JobLog } from './job-log.ts'
 
-/** The jobs that all streams of a node watch together, and that one of them may. */
+/** Limits the watches of all streams of a node together, and those of one stream. */
 const watchedMax = { ofNode: 1_000_000, ofStream: 250_000 } as const
 const response = { bytesMax: 1024 * 1024, countMax: 1_000 } as const
-/** A stream ends if its client has left so many bytes of last statuses unread. It then asks again. */
+/** A stream ends if its client has left so many bytes of final statuses unread. The client then opens another. */
 const unreadBytesMax = 64 * 1024 * 1024
 
 const keyOf = ({ queue, id }: JobName): string => `${queue} ${id}`
-const isLast = (status: JobStatus | undefined): boolean =>
+const isFinal = (status: JobStatus | undefined): boolean =>
   status === undefined || status.state >= jobState.finished
 const sizeOf = ({ status }: JobChange): number =>
   256 +
@@ -39,8 +39,8 @@ export interface StatusFeedOptions {
 
 interface Watch extends JobWatch {
   readonly feed: StatusFeed
-  /** The last status, if the client has yet to get it. Any other is read when it is sent. */
-  last: JobChange | undefined
+  /** The final status, kept until it is sent. Earlier ones are not kept: the current one is read when the stream can send. */
+  final: JobChange | undefined
 }
 
 /** The watches of each job. */
@@ -62,7 +62,7 @@ export class WatchedJobs {
 
 /**
  * One stream for all jobs that a client waits for. It sends the status of a job when the client names it, and after changes. A
- * slow client gets only the newest one. The last is that of a job which is over or missing.
+ * slow client gets only the newest one. A status is final if its job is over or missing, and ends the watch.
  */
 export class StatusFeed implements Feed {
   readonly #options: StatusFeedOptions
@@ -70,7 +70,7 @@ export class StatusFeed implements Feed {
   readonly #watched = new Map<number, Watch>()
   readonly #unsent = new Set<Watch>()
   #unsentBytes = 0
-  /** Requests take effect in their order. */
+  /** The latest request. The next one waits for it, so that they take effect in their order. */
   #lastRequest: Promise<void> = Promise.resolve()
   #isScheduled = false
   #isBlocked = false
@@ -94,10 +94,10 @@ export class StatusFeed implements Feed {
   }
 
   changed(watch: Watch, status: JobStatus | undefined, error?: JobChange['error']): void {
-    if (isLast(status)) {
+    if (isFinal(status)) {
       this.#unlist(watch)
-      watch.last = { watchId: watch.watchId, status, error }
-      this.#unsentBytes += sizeOf(watch.last)
+      watch.final = { watchId: watch.watchId, status, error }
+      this.#unsentBytes += sizeOf(watch.final)
     }
     this.#unsent.add(watch)
     this.#schedule()
@@ -127,7 +127,7 @@ export class StatusFeed implements Feed {
     if (queue.length + id.length > 4 * jobLimits.textLength)
       throw new QuorateError('invalid-argument', 'no job has so long a name')
     this.#drop(this.#watched.get(watchId))
-    const watch: Watch = { watchId, queue, id, feed: this, last: undefined }
+    const watch: Watch = { watchId, queue, id, feed: this, final: undefined }
     this.#watched.set(watchId, watch)
     if (this.#all.count >= watchedMax.ofNode || this.#watched.size > watchedMax.ofStream) {
       const message = `a client can wait for ${watchedMax.ofStream} jobs, and all clients of a node for ${watchedMax.ofNode}`
@@ -141,7 +141,7 @@ export class StatusFeed implements Feed {
     this.#schedule()
   }
 
-  /** Later changes of its job no longer reach the watch. */
+  /** Stops the changes of its job from reaching the watch, whose final status may still be unsent. */
   #unlist(watch: Watch): void {
     const watches = this.#all.watches.get(keyOf(watch))
     if (watches?.delete(watch) !== true) return
@@ -154,7 +154,7 @@ export class StatusFeed implements Feed {
     this.#unlist(watch)
     this.#watched.delete(watch.watchId)
     this.#unsent.delete(watch)
-    if (watch.last !== undefined) this.#unsentBytes -= sizeOf(watch.last)
+    if (watch.final !== undefined) this.#unsentBytes -= sizeOf(watch.final)
   }
 
   #schedule(wait: Promise<void> = Promise.resolve()): void {
@@ -174,13 +174,13 @@ export class StatusFeed implements Feed {
     let bytes = 0
     for (const watch of this.#unsent) {
       if (changes.length === response.countMax || bytes > response.bytesMax) break
-      const { watchId, queue, last } = watch
-      const change = shown(
-        last ?? { watchId, status: jobs.status(watch, time.wallMs()), error: undefined },
+      const { watchId, queue, final } = watch
+      const change = permitted(
+        final ?? { watchId, status: jobs.status(watch, time.wallMs()), error: undefined },
         () => check(queue),
       )
       this.#unsent.delete(watch)
-      if (isLast(change.status)) this.#drop(watch)
+      if (isFinal(change.status)) this.#drop(watch)
       changes.push(change)
       bytes += sizeOf(change)
     }
@@ -189,7 +189,8 @@ export class StatusFeed implements Feed {
   }
 }
 
-function shown(change: JobChange, check: () => void): JobChange {
+/** Returns the change, or the refusal in its place if the client may not see it. */
+function permitted(change: JobChange, check: () => void): JobChange {
   try {
     check()
     return change

@@ -8,7 +8,7 @@ import { StatusFeed, WatchedJobs } from './status-feed.ts'
 import { WorkFeed } from './work-feed.ts'
 
 const streamsMax = 10_000
-/** For a worker that names no rules of its own. */
+/** The rules for a worker that names none of its own. */
 const defaultRetries: RetryRules = {
   attempts: 5,
   backoffMs: 1_000,
@@ -90,7 +90,7 @@ export class JobStreams {
     return feed
   }
 
-  /** Without a stream, a worker gets no more jobs. It keeps those that it has. */
+  /** Tells the state machine that a stream has ended. Its worker then gets no more jobs, and keeps those that it has. */
   #detach(feed: WorkFeed, { queue, worker: lease }: WorkRequest): void {
     this.#feeds.delete(feed)
     if (feed.attached === undefined) return
@@ -120,7 +120,7 @@ export class JobStreams {
     return feed
   }
 
-  /** A failure reaches the sink after the caller has got its feed. */
+  /** Registers a feed and calls `begin`. A failure reaches the sink only after the caller has got its feed. */
   #open(feed: WorkFeed | StatusFeed, begin: () => Promise<void>): void {
     const open = async (): Promise<void> => {
       if (this.#isStopped) throw new QuorateError('stopped', 'the node stops')

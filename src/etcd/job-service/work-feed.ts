@@ -25,8 +25,9 @@ export class WorkFeed implements Feed {
   /** The numbers of the worker and of this stream in the state. Undefined until the worker is attached. */
   attached: { readonly worker: number; readonly stream: number } | undefined
   readonly #options: WorkFeedOptions
-  /** The runs that the worker has from an earlier stream. */
+  /** The locks of the runs that the worker has got from an earlier stream. They are not sent again. */
   readonly #knownLocks: Set<number>
+  /** The worker has been told of all runs up to this lock. */
   #lastLock = 0
   #cancelled: RunId[] = []
   #warnings: string[] = []
@@ -44,7 +45,7 @@ export class WorkFeed implements Feed {
     return this.#isClosed
   }
 
-  /** A command has changed the worker. The response leaves after that command's turn, and not within it. */
+  /** Schedules a response, because a command has changed the worker. It is sent when that command is fully applied. */
   changed(events?: { readonly cancelled: readonly RunId[]; readonly warnings: readonly string[] }): void {
     for (const run of events?.cancelled ?? []) if (run.lock <= this.#lastLock) this.#cancelled.push(run)
     if (!this.#isBlocked) this.#warnings.push(...(events?.warnings ?? []))

@@ -58,12 +58,15 @@ export class JobWrites {
     if (records.length === 0) return (await decide([], caller.timeoutMs)).results
     if (session !== undefined)
       throw new QuorateError('invalid-argument', 'a transaction with records takes no session')
-    // The outbox must not tell a client without permission which topics exist.
+    // The permissions are checked first, because the errors of the outbox tell which topics exist.
     prepare()
     return (await this.#parts.topics.transact(records, caller.timeoutMs, decide)).decision.results
   }
 
-  /** An operation that is refused here leaves its error in the command, so that a retry in its session gets the same results. */
+  /**
+   * Returns the checked operations. The error of a refused one goes into the command in its place, so that a retry in its session
+   * gets the same results.
+   */
   #eachChecked(given: readonly JobOperation[], checks: Checks | undefined): Prepared {
     const refusals: JobError[] = []
     const operations = given.map((operation): JobOperation => {
@@ -87,7 +90,7 @@ export class JobWrites {
     return { operations, refusals }
   }
 
-  /** Returns the operation with what only this node can add. */
+  /** Checks an operation, and adds what the state machine cannot compute: the next occurrence, or the id of a topic. */
   #checked(operation: JobOperation, checks: Checks | undefined, isInTransaction: boolean): JobOperation {
     validateOperation(operation, isInTransaction)
     checks?.operation(operation)
