@@ -18,7 +18,7 @@ import { printJson, printLine, printTable } from '../shared/output.ts'
 import { type QueueCalls, timeOf } from './queue-calls.ts'
 
 const pageLength = 500
-/** Of each step, in `show`. */
+/** `show` prints this many children of each step. */
 const shownChildrenMax = 20
 
 export async function runJobs(calls: QueueCalls, state: StateName): Promise<void> {

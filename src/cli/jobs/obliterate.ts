@@ -15,7 +15,7 @@ import { noQueueError, type QueueCalls } from './queue-calls.ts'
 const keysPerStep = 5_000
 /** The topics of a queue, and their share groups, end with these. The topic for producers is the last. */
 const suffixes = ['.high', '.low', '.delayed', '.dead', '']
-/** Repeating the operation does no harm. */
+/** The operation needs no session, because repeating it does no harm. */
 const noSession = { id: 0n, request: 0 }
 
 export async function runObliterate(calls: QueueCalls): Promise<void> {
@@ -30,7 +30,8 @@ export async function runObliterate(calls: QueueCalls): Promise<void> {
       `queue ${name} has workers; stop them first. One that was killed counts for 30 seconds`,
     )
   if (queue?.hasTopics) {
-    // This tries the permission for the keys, and deletes nothing: no key has the prefix itself as its name.
+    // This checks the permission for the keys before any topic is deleted. It deletes nothing, because no key has the prefix
+    // itself as its name.
     await client.delete(`${topic}/`)
     const kafka = await openKafkaClient(args)
     await deleteTopics(kafka, topic).finally(() => kafka.close())

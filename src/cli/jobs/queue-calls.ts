@@ -45,7 +45,7 @@ export function noQueueError(name: string): QuorateError {
   return new QuorateError('topic-not-found', `there is no queue ${name}`)
 }
 
-/** A delay can end behind the last date. */
+/** Returns a time in ISO 8601, or "never" if a delay ends after the last time that a `Date` can have. */
 export function timeOf(timeMs: number | undefined): string | undefined {
   return timeMs === undefined ? undefined : (new Date(timeMs).toJSON() ?? 'never')
 }

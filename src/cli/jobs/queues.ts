@@ -77,7 +77,7 @@ export async function runDescribe(calls: QueueCalls): Promise<void> {
   )
 }
 
-/** The fields have the names of `QueueSettings`. */
+/** Returns the limits of a queue for `--json`, under the names that they have in `QueueSettings`. */
 function limitsOf({ settings }: QueueInfo): object {
   const { rate, concurrency, keys } = settings ?? {}
   const keyLimits = keys && {

@@ -1,13 +1,13 @@
 import { backoffMs, randomUnit, sleep } from '../../base/io/index.ts'
 import { hexFromBytes, QuorateError } from '../../base/util/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
-import { isPassing, retries } from './failures.ts'
+import { isTransient, retries } from './failures.ts'
 import type { JobKeys, JobPort, JobReadCalls } from './port.ts'
 import { StatusStream } from './statuses.ts'
 import { explained, Writer } from './writer.ts'
 
 const read = { attemptMs: 7_000, patienceMs: 30_000 } as const
-/** At its close, a program gives its handlers and then its last writes this time. */
+/** How long `close` waits for the running handlers, and then for the last writes. */
 const closeMs = { handlers: 2_000, writes: 5_000 } as const
 const idBytes = 16
 const idsPerDraw = 256
@@ -43,7 +43,7 @@ export class JobClient {
     return id
   }
 
-  /** A linearizable read, which outlasts an election. */
+  /** Resolves with the response to a linearizable read. It retries for long enough to outlast an election. */
   read<Name extends keyof JobReadCalls>(
     name: Name,
     request: JobReadCalls[Name][0],
@@ -56,7 +56,7 @@ export class JobClient {
         try {
           return await this.port.read(name, request, { signal, timeoutMs: read.attemptMs })
         } catch (error) {
-          if (!isPassing(error) || time.monotonicMs() >= endMs) throw explained(error)
+          if (!isTransient(error) || time.monotonicMs() >= endMs) throw explained(error)
           await sleep(time, backoffMs(retries, attempt, randomUnit(entropy)))
         }
       }

@@ -17,7 +17,10 @@ export function noteAwaited(job: JobName): () => void {
  * test that has added it. A handler that awaits the result of another job has no work until that job is over.
  */
 export class QueueFollower implements ClockFollower {
-  /** Shared by the followers of a queue's workers, which may belong to different clients of one test cluster. */
+  /**
+   * The followers whose workers hold runs. It is static because the workers of a queue may belong to different clients of one
+   * test cluster.
+   */
   static readonly #all = new Set<QueueFollower>()
   begunCount = 0
   readonly #queue: Queue

@@ -93,8 +93,8 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
   stats(options?: Pick<CallOptions, 'signal'>): Promise<QueueStats>
   /**
-   * A page of jobs: waiting ones by priority and arrival, delayed and sleeping ones by their time, finished ones the latest
-   * first. A list is no snapshot: a job that moves meanwhile can be on two pages, or on none.
+   * A page of jobs: waiting ones by priority and arrival, delayed and sleeping ones by their time, finished ones by the end of
+   * their `keepMs`, the latest first. A list is no snapshot: a job that moves meanwhile can be on two pages, or on none.
    */
   list(state: JobState, options?: ListJobsOptions): Promise<JobPage<Seen, AsJson<Progress>>>
   /** Removes the waiting jobs with their statuses, and resolves with their number. Running ones go on. */
@@ -105,7 +105,7 @@ export interface Jobs<Data, Result = unknown, Progress = unknown, Seen = AsJson<
   deadLetters(options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<DeadLetter<Seen>>
   /** Adds dead letters to the queue again, with their ids, their steps and all attempts. Resolves with their number. */
   retryDeadLetters(options?: DeadLetterOptions<Seen>): Promise<number>
-  /** Resolves with their number. */
+  /** Deletes dead letters, which frees their ids. Resolves with their number. */
   deleteDeadLetters(options?: DeadLetterOptions<Seen>): Promise<number>
 }
 
@@ -224,7 +224,7 @@ export interface TransactionKeys extends KeyTransaction {
 export interface ScheduleOptions extends Pick<CallOptions, 'signal'> {
   /** Five fields, six with seconds first, or a name such as `@daily`. */
   readonly cron?: string | undefined
-  /** Of `cron`, such as `Europe/Berlin`. Default: UTC. */
+  /** The time zone of `cron`, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined
   /** The occurrences are the multiples of this time since 1970. At least 100. */
   readonly everyMs?: number | undefined
@@ -256,7 +256,7 @@ export interface Job<Data> {
   readonly attempt: number
   /** Aborted when the handler should end: its lock was lost, its time is over, it was cancelled, or `stop` waits no longer. */
   readonly signal: AbortSignal
-  /** Of a recurring job: the time of its occurrence, in milliseconds since 1970. */
+  /** The time of the occurrence that has added a recurring job, in milliseconds since 1970. */
   readonly scheduledMs?: number | undefined
 }
 
@@ -267,7 +267,7 @@ export interface RunningJob<Data, Result = unknown, Progress = unknown> extends 
   /**
    * Runs `work` like `runTransaction`, and finishes the job in the same transaction, with the result of `work`. So its changes
    * happen exactly once, however often the handler runs. Errors: `cancelled` if the job is cancelled or finished, `job-lock-lost`
-   * if this run is over. A `conflict` uses up no attempt.
+   * if this run is over. A `conflict` or a failure of the cluster uses up no attempt.
    */
   commit<Committed extends Result>(work: (keys: TransactionKeys) => Promise<Committed>): Promise<Committed>
   /** Returns an error to throw. The job then runs again after this time, and uses up no attempt. */
@@ -377,7 +377,7 @@ export interface QueueStats {
   readonly waiting: number
   readonly running: number
   readonly delayed: number
-  /** The delayed jobs whose time has come. The cluster lets them wait within milliseconds, unless very many are due at once. */
+  /** The delayed jobs whose time has come. They become `waiting` within milliseconds, unless very many are due at once. */
   readonly overdue: number
   readonly sleeping: number
   readonly dead: number

@@ -1,10 +1,10 @@
-/** What a handler has thrown, as text. A program can throw anything, also what has no text. */
+/** Turns what a handler has thrown into text. A program can throw any value, even one whose conversion to text throws. */
 import { type ErrorCode, messageOf, QuorateError } from '../../base/util/index.ts'
 import { jobLimits, shortened } from '../../etcd/jobs/index.ts'
 
 const causesMax = 8
 /** The fields in which libraries say what has failed. Other fields of HTTP clients hold credentials. */
-const tellingFields = [
+const descriptiveFields = [
   'message',
   'error',
   'reason',
@@ -27,7 +27,7 @@ export function textOf(error: unknown): string {
 }
 
 function textOfObject(error: Record<string, unknown>): string {
-  const told = tellingFields.filter((name) => ['string', 'number'].includes(typeof error[name]))
+  const told = descriptiveFields.filter((name) => ['string', 'number'].includes(typeof error[name]))
   if (told.length > 0) return told.map((name) => `${name}: ${error[name]}`).join(', ')
   const names = Object.keys(error)
   return names.length === 0 ? '' : `an object with the fields ${names.join(', ')}`
@@ -36,7 +36,7 @@ function textOfObject(error: Record<string, unknown>): string {
 /** Returns the JSON with which a failed step is recorded. */
 export function recordOfError(error: unknown): string {
   const record: Record<string, unknown> = {}
-  for (const name of tellingFields) {
+  for (const name of descriptiveFields) {
     const value = fieldOf(error, name)
     if (typeof value === 'number') record[name] = value
     else if (typeof value === 'string') record[name] = shortened(value, jobLimits.errorLength)
@@ -60,8 +60,8 @@ function fieldOf(error: unknown, name: string): unknown {
 }
 
 /**
- * The stack of an error, followed by those of its causes and of the parts of an `AggregateError`. Of their other fields it has
- * only `code`, because those of HTTP clients hold credentials.
+ * Returns the stack of an error, followed by those of its causes and of the parts of an `AggregateError`. Of their other fields
+ * it has only `code`, because those of HTTP clients hold credentials.
  */
 export function stackOf(error: unknown): string {
   const stacks: string[] = []

@@ -3,7 +3,8 @@
  * operations, runs handlers, and reports how they have ended.
  *
  * Invariants
- * 1. The operations of a program happen in the order of its calls, and each at most once.
+ * 1. The operations of a program happen in the order of its calls, and each at most once. Only what its workers report about
+ *    their runs can overtake the others.
  * 2. No more handlers run than a worker's concurrency, also after it has lost its locks. One past its timeout does not count.
  * 3. A worker aborts the signal of a run before the server can give the job to another.
  * 4. A program has one stream for all statuses that it awaits, and one for each worker.

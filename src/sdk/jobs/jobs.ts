@@ -55,7 +55,7 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   readonly topic: string
   readonly #queue: Queue
 
-  /** It does no I/O. Error `invalid-argument`. */
+  /** Only checks its arguments: the first write creates the queue. Error `invalid-argument`. */
   constructor(client: JobClient, name: string, options?: unknown) {
     if (typeof name !== 'string' || !/^[\w.-]+$/.test(name) || name.length > jobLimits.nameLength) {
       const found = typeof name === 'string' ? JSON.stringify(name) : describe(name)
@@ -122,7 +122,7 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
     const jobs = checkedJobs(this.#queue, 'addAll', given)
     const send = async (sending?: Sending): Promise<api.AddedJob[]> => {
       const added: api.AddedJob[] = []
-      // All lanes share it, and the first that fails ends it for the others.
+      // All lanes share this generator. The first lane that fails closes it, so the others add no more.
       const left = (function* () {
         yield* jobs.entries()
       })()
@@ -366,7 +366,10 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
     return undefined
   }
 
-  /** It ends after as many letters as there were at first, because a retried job can die again meanwhile. */
+  /**
+   * Yields the dead letters in pages. It ends after as many as there were at first, because a retried job can die again
+   * meanwhile.
+   */
   async *#deadPages(signal: AbortSignal | undefined): AsyncGenerator<readonly ListedMessage[], void> {
     const request = { queue: this.name, state: jobState.dead, limit: 250, dataBytesMax: undefined }
     let left: number | undefined
@@ -411,7 +414,7 @@ export class OpenJobs implements Participant<api.TransactionKeys> {
   }
 }
 
-/** A promise would select every letter. */
+/** Returns whether `where` has selected a letter. It refuses a promise, which is truthy and would select every one. */
 function isSelected(call: string, result: unknown): boolean {
   if (result instanceof Promise)
     throw new QuorateError('invalid-argument', `${call}: where must not be asynchronous`)

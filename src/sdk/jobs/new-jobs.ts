@@ -16,7 +16,7 @@ export interface Queue {
   readonly destination: Destination
 }
 
-/** The queues behind the objects that programs have. */
+/** The queue behind each result of `jobs()`. */
 export const queues: WeakMap<object, Queue> = new WeakMap()
 
 export interface CheckedJob {
@@ -26,7 +26,7 @@ export interface CheckedJob {
 
 const noHeaders: JobMessage['headers'] = []
 
-/** Errors: `invalid-argument`, `request-too-large`. */
+/** Returns the message for a new job, with its defaults. Errors: `invalid-argument`, `request-too-large`. */
 export function checkedJob(
   queue: Queue,
   call: string,
@@ -56,7 +56,7 @@ export function checkedJobs(queue: Queue, call: 'addAll' | 'children', given: un
   const readers = { ...(call === 'children' ? childFields : jobFields), data: (each: unknown) => each }
   return Array.from(given, (job, at) => {
     const { data, ...fields } = readFields(`${call}: job ${at}`, job, readers)
-    // The parent keeps the outcome of a child.
+    // The parent keeps the outcome of a child, so the child needs no status after its end.
     const defaults = call === 'children' && fields.keepMs === undefined && { keepMs: 0 }
     return checkedJob(queue, `${call}: job ${at}`, data, { ...fields, ...defaults })
   })

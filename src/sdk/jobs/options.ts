@@ -93,17 +93,17 @@ export function readWork(options: unknown): Pick<
   return { ...others, retries }
 }
 
-/** The protocol has only whole numbers, and no infinity. */
+/** Returns a number that the protocol can carry, which has only whole numbers and no infinity. */
 export function whole(number: number): number {
   return Math.min(Math.ceil(number), Number.MAX_SAFE_INTEGER)
 }
 
-/** The difference to a time that has passed is no delay. */
+/** Reads a delay in milliseconds. A negative one counts as 0, so a caller can pass the difference to a time that is over. */
 export function delay(given: unknown, name: string): number {
   return whole(duration(typeof given === 'number' ? Math.max(given, 0) : given, name))
 }
 
-/** Returns a value as JSON, and undefined as the empty text. Also the error `request-too-large`. */
+/** Returns a value as JSON, and undefined as the empty text. Errors: `invalid-argument`, `request-too-large`. */
 export function jsonOf(given: unknown, name: string, bytesMax: number): string {
   if (given === undefined) return ''
   const text = jsonText(given, name)
@@ -186,7 +186,10 @@ export function shortText(given: unknown, name: string): string {
   throw invalid(`${name} must be a string of 1 to ${textLengthMax} characters, not ${found}`)
 }
 
-/** The id of a recurring job has the names of its queue and its schedule, so it can be longer than one that a caller chooses. */
+/**
+ * Reads the id of an existing job. That of a recurring job has the names of its queue and its schedule, so it can be longer than
+ * one that a caller chooses.
+ */
 export function readId(id: unknown, call: string): string {
   const isLong = typeof id === 'string' && id.length > textLengthMax && id.length <= 2 * textLengthMax + 16
   return isLong && id.includes('.jobs/') && id.isWellFormed() ? id : shortText(id, `${call}: the id`)

@@ -42,7 +42,7 @@ export interface StreamHandlers<Response> {
 
 /** The service quorate.Jobs: over gRPC for a client, and directly for an embedded node. */
 export interface JobPort {
-  /** The request has a number in a session, so it may be repeated. */
+  /** Resolves with a result for each operation. The request has a number in a session, so it may be repeated. */
   write(
     operations: readonly JobOperation[],
     session: { readonly id: LeaseId; readonly request: number },

@@ -6,7 +6,7 @@ import { type OpenTransaction, refuseOptions } from '../api/index.ts'
 import { isTraced, traceProcess } from '../tracing/index.ts'
 import type { Job, RunningJob, TransactionKeys, WorkOptions } from './contract.ts'
 import { stackOf, textOf } from './errors.ts'
-import { isOfCluster } from './failures.ts'
+import { isClusterFailure } from './failures.ts'
 import type { Queue } from './new-jobs.ts'
 import { callable, delay, jsonOf } from './options.ts'
 import { type StepHost, Steps } from './steps.ts'
@@ -49,7 +49,7 @@ export class Run implements StepHost {
   readonly #id: RunId
   readonly #settings: RunSettings
   readonly #ending = Promise.withResolvers<Ending>()
-  /** Most handlers never look at their signal, use no step and report no progress. */
+  /** This and the steps are created on demand, because most handlers use neither. */
   #aborted: AbortController | undefined
   #steps: Steps | undefined
   #unsentProgress: string | undefined
@@ -73,7 +73,10 @@ export class Run implements StepHost {
     this.#settings = settings
   }
 
-  /** Runs the handler, and resolves with what the worker has to report. Undefined: the end of its lease says it. */
+  /**
+   * Runs the handler, and resolves with what the worker has to report. That is undefined if the lock is lost: the job then
+   * returns to its queue when the lease ends.
+   */
   async run(): Promise<JobOperation | undefined> {
     let job: RunningJob<unknown>
     try {
@@ -91,12 +94,16 @@ export class Run implements StepHost {
     return this.#outcomeOf(ending, job)
   }
 
-  /** The job is cancelled. A run that has finished its job is told the same, because it is over too. */
+  /**
+   * Aborts the handler because its job is cancelled. The server can send the same notice for a job that this run has finished
+   * with a commit, so the outcome of a commit that is under way decides.
+   */
   cancel(): void {
     if (this.#committing !== undefined) void this.#committing.then(() => this.cancel())
     else if (!this.#isCommitted) this.#abort(new QuorateError('cancelled', 'the job was cancelled'))
   }
 
+  /** Aborts the handler because the lock of this run may be lost. */
   lose(reason: QuorateError): void {
     this.#isLost = true
     this.#abort(reason)
@@ -168,7 +175,10 @@ export class Run implements StepHost {
     return job as RunningJob<unknown>
   }
 
-  /** A handler keeps its slot until it returns or its time is over, so that no more run than the user allows. */
+  /**
+   * Resolves with how the handler has ended. It keeps its slot until it returns or its time is over, so that no more run than the
+   * user allows.
+   */
   #handle(job: RunningJob<unknown>): Promise<Ending> {
     const { handler, timeoutMs } = this.#settings
     const settle = (ending: Ending): void => this.#ending.resolve(this.#isAbandoned ? 'abandoned' : ending)
@@ -196,13 +206,14 @@ export class Run implements StepHost {
     return this.#ending.promise
   }
 
+  /** Returns the error for a handler that has ended although its job is asleep. */
   #wentOn(): QuorateError {
     const names = this.#sleepsIn?.map(({ name }) => name).join(', ')
     const text = `the handler has gone on while its job sleeps in ${names}; beside an open wait, await other work only in a step`
     return new QuorateError('invalid-argument', text)
   }
 
-  /** The span ends with the run, which can be before the handler returns. */
+  /** Like `#handle`, within a span. The span ends with the run, which can be before the handler returns. */
   #handleTraced(job: RunningJob<unknown>): Promise<Ending> {
     return traceProcess(this.queue.destination, {
       headers: this.message.headers.map(({ name, value }) => [name, value] as const),
@@ -280,7 +291,7 @@ export class Run implements StepHost {
     return { kind: 'fail', fail: { run: this.#id, ...texts, isPermanent, keepsAttempt, delayMs, step } }
   }
 
-  /** Errors: `invalid-argument`, `request-too-large`. */
+  /** Returns the operation that finishes the job with this result. Errors: `invalid-argument`, `request-too-large`. */
   #finish(value: unknown): JobOperation {
     const result = this.queue.keepsResults ? jsonOf(value, 'its result', jobLimits.valueBytes) : undefined
     return { kind: 'finish', finish: { run: this.#id, result } }
@@ -302,7 +313,7 @@ export class Run implements StepHost {
     this.#isSendingProgress = false
   }
 
-  /** A progress that cannot be stored is not worth an error. */
+  /** Sends the latest progress, if it is unsent. A failure is ignored, because the job does not depend on it. */
   #sendProgress(): Promise<unknown> | undefined {
     const value = this.#unsentProgress
     if (value === undefined) return undefined
@@ -376,7 +387,7 @@ export class Run implements StepHost {
   }
 
   #noteClusterError(error: unknown): void {
-    if (!isOfCluster(error)) return
+    if (!isClusterFailure(error)) return
     this.#clusterErrors ??= new Set()
     this.#clusterErrors.add(error)
   }

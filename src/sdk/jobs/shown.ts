@@ -19,11 +19,11 @@ import type {
   Schedule,
 } from './contract.ts'
 
-/** By their numbers on the wire. */
+/** The names of the states, indexed by their numbers in the protocol. */
 export const stateNames = Object.keys(jobState) as [JobState, ...JobState[]]
 const priorityNames = Object.keys(jobPriority) as readonly JobPriority[]
 
-/** The empty text stands for no value. */
+/** Returns the value of JSON from the protocol, in which the empty text stands for undefined. */
 export function parsed(json: string | undefined): unknown {
   return json ? JSON.parse(json) : undefined
 }
@@ -55,7 +55,7 @@ export function statusOf({
   } as JobStatus
 }
 
-/** Errors: `job-failed`; `invalid-argument` if its worker has not kept the result. */
+/** Returns the result of a job that is over. Errors: `job-failed`; `invalid-argument` if its worker has not kept the result. */
 export function resultOf(
   job: Pick<StatusMessage, 'id' | 'state' | 'error' | 'result'>,
   isRequired = true,

@@ -8,7 +8,7 @@ import {
   jobState,
 } from '../../etcd/codec/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
-import { isPassing, retries } from './failures.ts'
+import { isTransient, retries } from './failures.ts'
 import type { JobPort } from './port.ts'
 import { explained } from './writer.ts'
 
@@ -108,7 +108,7 @@ export class StatusStream {
 
   #ended(error: unknown): void {
     this.#stream = undefined
-    if (!isPassing(error)) {
+    if (!isTransient(error)) {
       this.end(explained(error))
       return
     }

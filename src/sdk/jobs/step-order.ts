@@ -2,16 +2,17 @@ import type { Time } from '../../base/io/index.ts'
 import type { JobStep, JobWait } from '../../etcd/codec/index.ts'
 import { StepPromise } from './step-promise.ts'
 
-/** What a call of the handler has come to. */
-export type Progress<Value> =
+/** How a call of the handler stands when its work is over: it has to wait, or it has an outcome. */
+export type CallState<Value> =
   | { readonly wait: JobWait }
   | {
       /** The record of an earlier run. Without one, the call has ended just now. */
       readonly recorded?: JobStep
-      /** It is called when the handler is to get the outcome. */
+      /** Returns the value or throws the error. It is called when it is this call's turn. */
       outcome(): Value | Promise<Value>
     }
 
+/** A call whose outcome the handler has not got yet. Outcomes are sorted by `rankMs`, and then by `order`. */
 interface Ended {
   readonly promise: StepPromise<unknown>
   readonly rankMs: number
@@ -42,16 +43,17 @@ export class StepOrder {
   }
 
   /**
-   * Returns the promise for the handler. That of a wait never settles. `failed` is told when the handler gets an error of `call`.
+   * Starts a call, and returns its promise for the handler. The promise of an open wait never settles. `failed` is called when
+   * the handler gets an error that `call` has thrown.
    */
-  add<Value>(call: () => Promise<Progress<Value>>, failed?: (error: unknown) => void): Promise<Value> {
+  add<Value>(call: () => Promise<CallState<Value>>, failed?: (error: unknown) => void): Promise<Value> {
     const { promise: outcome, resolve, reject } = Promise.withResolvers<Value>()
     const promise = new StepPromise(outcome, () => void this.#deliver())
     const end = (recorded: JobStep | undefined, rest: Pick<Ended, 'deliver' | 'failure'>): void => {
       const rankMs = recorded === undefined ? Number.MAX_SAFE_INTEGER : recorded.rankMs || recorded.timeMs
       this.#ended.add({ promise, rankMs, order: recorded?.order ?? ++this.#callCount, ...rest })
     }
-    const progressed = (progress: Progress<Value>): void => {
+    const progressed = (progress: CallState<Value>): void => {
       if ('wait' in progress) this.#waits.push({ promise, wait: progress.wait })
       else end(progress.recorded, { deliver: () => Promise.try(progress.outcome).then(resolve, reject) })
     }
@@ -72,7 +74,10 @@ export class StepOrder {
     return promise
   }
 
-  /** The handler has returned. Resolves when no call is running, or rejects with the error of a call that it has not awaited. */
+  /**
+   * Resolves when no call is running any more, after the handler has returned. Rejects with the error of a call that the handler
+   * has not awaited.
+   */
   async finish(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#idle = resolve

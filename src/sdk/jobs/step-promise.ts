@@ -1,4 +1,7 @@
-/** Callbacks of `Promise.race` and its like that have been called. Such a function shares them among all its promises. */
+/**
+ * The callbacks of `Promise.race` and its like that have been called. A race gives the same callbacks to all its promises, so a
+ * promise that finds one of its own here has lost.
+ */
 const decided = new WeakSet<object>()
 
 type Callback<Given, Result> = ((given: Given) => Result | PromiseLike<Result>) | null | undefined

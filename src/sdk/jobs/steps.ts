@@ -17,9 +17,9 @@ import { errorOfRecord, recordOfError } from './errors.ts'
 import { type CheckedJob, checkedJobs, type Queue, queues, traced } from './new-jobs.ts'
 import { callable, delay, jsonOf, shortText, timeout } from './options.ts'
 import { parsed, resultOf, stateNames } from './shown.ts'
-import { type Progress, StepOrder } from './step-order.ts'
+import { type CallState, StepOrder } from './step-order.ts'
 
-/** The children of one operation. */
+/** Limits the children that one operation adds. */
 const childBatch = { countMax: 250, bytesMax: 512 * 1024 } as const
 const kindWords = ['a step', 'a sleep', 'an event', 'children']
 /** The steps of the run whose step is executing. */
@@ -38,7 +38,7 @@ export interface StepHost {
     work: (keys: TransactionKeys) => Promise<Result>,
     operationOf: (result: Result) => JobOperation,
   ): Promise<Result>
-  /** Writes an operation that speaks for the run. */
+  /** Writes an operation that carries the lock of the run. */
   write(operation: JobOperation): Promise<void>
   /** Resolves with a page of the children of a step, from the index `first` on. */
   readChildren(step: string, first: number): Promise<readonly JobChild[]>
@@ -57,7 +57,7 @@ export class Steps {
   readonly #recorded: ReadonlyMap<string, JobStep>
   readonly #usedNames = new Set<string>()
   /** The errors that a retry would get again, each with the name of its step. */
-  readonly #lasting = new Map<unknown, string>()
+  readonly #permanentErrors = new Map<unknown, string>()
   /** What the work of a step has thrown, by the copy that the handler has got. */
   readonly #thrown = new Map<unknown, unknown>()
   /** The failed steps that the handler has been told of, and that are not recorded. */
@@ -72,7 +72,7 @@ export class Steps {
 
   /** Returns what is behind an error that has left the handler. With `step`, a retry would fail in the same way. */
   causeOf(error: unknown): { readonly error: unknown; readonly step: string | undefined } {
-    const step = this.#lasting.get(error)
+    const step = this.#permanentErrors.get(error)
     if (!this.#thrown.has(error)) return { error, step }
     const cause = this.causeOf(this.#thrown.get(error))
     return { error: cause.error, step: step ?? cause.step }
@@ -94,9 +94,12 @@ export class Steps {
     )
   }
 
-  /** The first run gets the same copy of a value or an error as the later ones, so that all take the same path. */
+  /**
+   * Runs a step unless it is recorded. The first run gets the same copy of its value or error as the later ones, so that all take
+   * the same path.
+   */
   #step(call: string, name: string, work: unknown, record: () => Promise<RecordStep>): Promise<unknown> {
-    const progress = async (): Promise<Progress<unknown>> => {
+    const progress = async (): Promise<CallState<unknown>> => {
       callable(work, `${call}: the function`)
       const recorded = this.#claim(call, name, stepKind.value)
       if (recorded !== undefined) return { recorded, outcome: () => this.#outcomeOf(recorded) }
@@ -130,7 +133,7 @@ export class Steps {
   #outcomeOf({ name, value, isFailed }: JobStep): unknown {
     if (!isFailed) return parsed(value)
     const error = errorOfRecord(value ?? '{}')
-    this.#lasting.set(error, name)
+    this.#permanentErrors.set(error, name)
     throw error
   }
 
@@ -140,15 +143,15 @@ export class Steps {
       return { run: this.#host.message.run, name, value, isFailed: false }
     } catch (error) {
       // A retry would repeat the work, and end in the same way.
-      this.#lasting.set(error, '')
+      this.#permanentErrors.set(error, '')
       throw error
     }
   }
 
-  /** The handler goes on after errors of steps, so it has acted on them, and later runs must get them too. */
+  /** Records the errors of steps that the handler has caught. It has acted on them, so later runs must get them too. */
   #recordFailures(): void {
     for (const { name, error } of this.#failed.splice(0)) {
-      this.#lasting.set(error, name)
+      this.#permanentErrors.set(error, name)
       const step = { run: this.#host.message.run, name, value: recordOfError(error), isFailed: true }
       const writing = this.#orEndRun(this.#host.write({ kind: 'step', step }))
       const all = Promise.all([this.#recordingFailures, writing])
@@ -183,13 +186,13 @@ export class Steps {
     })
   }
 
-  #wait(call: string, wait: JobWait): Progress<unknown> {
+  #wait(call: string, wait: JobWait): CallState<unknown> {
     const recorded = this.#claim(call, wait.name, wait.kind)
     return recorded?.isDone ? { recorded, outcome: () => parsed(recorded.value) } : { wait }
   }
 
   children(name: string, given: object, jobs: unknown, options: unknown): Promise<unknown[]> {
-    return this.order.add(async (): Promise<Progress<unknown[]>> => {
+    return this.order.add(async (): Promise<CallState<unknown[]>> => {
       const { settled } = readFields('children', options, { settled: booleanValue })
       const queue = queues.get(given)
       if (queue?.client !== this.#host.queue.client)
@@ -207,7 +210,7 @@ export class Steps {
         try {
           return children.map((child) => (settled ? outcomeOf(child) : resultOf(child, queue.keepsResults)))
         } catch (error) {
-          if (isQuorateError(error)) this.#lasting.set(error, name)
+          if (isQuorateError(error)) this.#permanentErrors.set(error, name)
           throw error
         }
       }
@@ -215,7 +218,7 @@ export class Steps {
     })
   }
 
-  /** A run that ends in between leaves the rest to the next. */
+  /** Adds the children from `addedCount` on, in several operations. A run that ends in between leaves the rest to the next. */
   #addChildren(
     name: string,
     queue: Queue,
@@ -249,7 +252,7 @@ export class Steps {
     return children
   }
 
-  /** Returns what earlier runs have recorded under a name. Error `invalid-argument`. */
+  /** Reserves a name for a step of this run, and returns what earlier runs have recorded under it. Error `invalid-argument`. */
   #claim(call: string, given: unknown, kind: number): JobStep | undefined {
     const name = shortText(given, `${call}: the name`)
     this.#host.requireLock()

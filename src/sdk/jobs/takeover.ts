@@ -1,4 +1,7 @@
-/** A topic of a queue may exist already: a producer of jobs can have created it on the way. But the queue deletes its records. */
+/**
+ * Gives a queue its topic for producers. That topic may exist already, because a producer can create it automatically. The queue
+ * deletes the records that it has copied, so it must not take a topic that serves another purpose.
+ */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   committedOffsets,
@@ -22,7 +25,7 @@ const topicSettings: ReadonlyMap<string, string> = new Map([
 const groupsPerStep = 32
 
 /**
- * Refuses a topic with records unless the queue `adopts` it, and always one that is somebody's table or that consumers read.
+ * Refuses a topic with records unless the queue `adopts` it, and always one that is compacted or that consumers read.
  * Error `invalid-argument`.
  */
 export async function checkTakeover(client: KafkaClient, topic: string, adopts: boolean): Promise<void> {
@@ -45,7 +48,7 @@ export async function checkTakeover(client: KafkaClient, topic: string, adopts: 
   if (!adopts) refuse(`the topic ${topic} is not empty`, 'if they are jobs, call create({ adopt: true })')
 }
 
-/** A topic that a producer has created would lose jobs to its retention. */
+/** Creates the topic, or gives an existing one the settings of a queue. With the default retention, it would lose jobs. */
 export async function createOrTakeOver(client: KafkaClient, name: string): Promise<void> {
   await client.retry(async () => {
     try {
@@ -65,7 +68,7 @@ async function isEmpty(client: KafkaClient, topic: string): Promise<boolean> {
   return ends.every((end, at) => end <= (starts[at] ?? 0))
 }
 
-/** A consumer group with offsets in the topic, of those that the user may see. */
+/** Resolves with a consumer group that has offsets in the topic, among those that the user may see. */
 async function readerOf(client: KafkaClient, topic: string): Promise<string | undefined> {
   const groups = (await listGroups(client)).map(({ name }) => name)
   const reads = async (group: string): Promise<boolean> => {

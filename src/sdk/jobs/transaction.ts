@@ -40,7 +40,10 @@ export class TransactionJobs implements Committer {
     return orThrow(results[0]) !== undefined
   }
 
-  /** Returns whether `holds` for the state of a job, which then becomes `next`. The commit needs the same answer. */
+  /**
+   * Returns whether the state of a job satisfies `holds`. If so, later calls of the transaction see the state `next`. It adds an
+   * expectation, so the commit fails if the answer has changed by then.
+   */
   async decide(queue: string, id: string, holds: (state: number) => boolean, next: number): Promise<boolean> {
     const known = this.#known.get(`${queue} ${id}`) ?? {
       state: (await this.#client.read('get', { queue, id })).status?.state ?? missing,
@@ -61,6 +64,7 @@ export class TransactionJobs implements Committer {
     return isTrue
   }
 
+  /** Notes the state that an operation gives to a job whatever its state was. */
   assume(queue: string, id: string, state: number): void {
     this.#known.set(`${queue} ${id}`, { state, isOwn: true })
   }

@@ -5,7 +5,7 @@ import type { Queue } from './new-jobs.ts'
 import { timerMsMax } from './options.ts'
 import { stateNames } from './shown.ts'
 
-/** A wait lasts up to this much longer for its first status, because the job may be over already. */
+/** A wait whose time is up lasts this much longer if it has no status yet, because the job may be over already. */
 const firstStatusMs = 5_000
 
 export interface WatchLimits {
@@ -14,8 +14,8 @@ export interface WatchLimits {
 }
 
 /**
- * The status of a job now and after changes, up to its end. A slow reader gets only the newest one. Errors: `job-not-found`,
- * `cancelled`, `timeout`, and those of the stream.
+ * Yields the status of a job now and after changes, up to its end. A slow reader gets only the newest one. Errors:
+ * `job-not-found`, `cancelled`, `timeout`, and those of the stream.
  */
 export async function* watchStatus(
   { client, name }: Queue,
@@ -31,7 +31,7 @@ export async function* watchStatus(
   const unwatch = client.statuses.watch({ queue: name, id }, (status, error) => {
     const text = newest === undefined ? `no job has the id ${id}` : `the status of job ${id} is gone`
     if (status === undefined) failure = error ?? new QuorateError('job-not-found', text)
-    // A new stream begins with the status that the old one has ended with.
+    // A new stream repeats the last status of the old one, which is no change.
     else if (JSON.stringify(status) !== JSON.stringify(newest)) newest = status
     isLate ||= isDue
     wake()

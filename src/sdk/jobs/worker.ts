@@ -14,7 +14,7 @@ import type { Lease } from '../api/index.ts'
 import { QueueFollower } from './clock-follower.ts'
 import type { Job, WorkOptions } from './contract.ts'
 import { textOf } from './errors.ts'
-import { awaitsUpgrade, isPassing, patienceMs, retries } from './failures.ts'
+import { awaitsUpgrade, isTransient, patienceMs, retries } from './failures.ts'
 import type { Queue } from './new-jobs.ts'
 import { Run, type RunSettings } from './run.ts'
 
@@ -38,8 +38,9 @@ interface Held {
   /** Undefined if the worker returns the job without running it. */
   readonly run: Run | undefined
   readonly lease: Lease
-  /** Resolves when the handler has ended, and when that is reported. */
+  /** Resolves when the handler has ended. */
   readonly handled: Promise<unknown>
+  /** Resolves when that end is reported to the server. */
   readonly reported: Promise<void>
 }
 
@@ -87,7 +88,7 @@ export class Worker {
     return this.#joined.promise
   }
 
-  /** A later call can shorten the timeout. */
+  /** Takes no more jobs, and resolves when the running ones have ended or are given up. A later call can shorten the timeout. */
   async stop(timeoutMs: number): Promise<void> {
     const { time } = this.#queue.client.link
     if (!this.#isStopping) {
@@ -106,7 +107,9 @@ export class Worker {
     this.#end()
   }
 
-  /** The jobs that are still on their way return to the queue, and do not count as interrupted. */
+  /**
+   * Removes the worker from its queue. Jobs that were handed to it and have not arrived return, and do not count as interrupted.
+   */
   async #leave(): Promise<void> {
     await Promise.all(Array.from(this.#held.values(), ({ reported }) => reported))
     const lease = this.#lease
@@ -144,14 +147,17 @@ export class Worker {
         } else {
           problemSinceMs ??= link.time.monotonicMs()
           const lastedMs = this.#noteProblem(error, problemSinceMs)
-          if (!this.#hasJoined && (!isPassing(error) || lastedMs >= patienceMs)) return this.#end(error)
+          if (!this.#hasJoined && (!isTransient(error) || lastedMs >= patienceMs)) return this.#end(error)
         }
         await sleep(link.time, backoffMs(retries, failureCount, randomUnit(link.entropy)), signal)
       }
     }
   }
 
-  /** `work` resolves, because a program that does not get ready could hold up the upgrade of the other nodes. */
+  /**
+   * Reports once that the worker waits for an upgrade. It lets `work` resolve, because a program that does not get ready could
+   * hold up the upgrade of the other nodes.
+   */
   #awaitUpgrade(cause: QuorateError): void {
     if (this.#awaitsUpgrade) return
     this.#awaitsUpgrade = true
@@ -218,7 +224,10 @@ export class Worker {
     return { kind: 'slots', slots: { queue: this.#queue.name, worker: lease.id, slots, leaves } }
   }
 
-  /** The server may still know the lease after an outage, so the outcomes from before the loss are still reported. */
+  /**
+   * Gives up a lease, and aborts its runs. The server may still know the lease after an outage, so the outcomes from before the
+   * loss are still reported.
+   */
   #lose(lease: Lease | undefined, cause: unknown): void {
     if (lease === undefined || lease !== this.#lease || this.#over.signal.aborted) return
     this.#lease = undefined
@@ -326,7 +335,7 @@ export class Worker {
     else if (job === undefined) this.#queue.client.link.warn(`jobs ${this.#queue.name}: ${textOf(error)}`)
   }
 
-  /** An error in a function of the user must not end the worker. */
+  /** Calls a function of the user, and only warns if it throws, because that must not end the worker. */
   #guarded<T>(what: string, call: () => T): T | undefined {
     try {
       return call()

@@ -5,18 +5,20 @@ import { orThrow } from '../../etcd/job-service/index.ts'
 import { growthOf, jobLimits, runOf } from '../../etcd/jobs/index.ts'
 import type { Lease } from '../api/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
-import { isPassing, patienceMs, retries } from './failures.ts'
+import { isTransient, patienceMs, retries } from './failures.ts'
 import type { JobKeys, JobPort } from './port.ts'
 
-/** Half of what a node takes by default. */
+/** Half of the largest request that a node accepts by default. */
 const requestBytesMax = 768 * 1024
-/** The results of so many fit into a session, and the entry is applied in a few milliseconds. */
+/**
+ * Limits the operations of a request, so that a session can keep their results and the entry is applied in a few milliseconds.
+ */
 const requestCountMax = 250
 const waitingBytesMax = 256 * 1024 * 1024
 const sessionTtlSeconds = 60
 const attemptMs = 7_000
 
-interface Waiting {
+interface Pending {
   readonly operation: JobOperation
   readonly bytes: number
   readonly signal: AbortSignal | undefined
@@ -25,15 +27,15 @@ interface Waiting {
 }
 
 /** A queue whose removal from the front takes constant time. */
-class Line {
-  #items: Waiting[] = []
+class Fifo {
+  #items: Pending[] = []
   #first = 0
 
-  get first(): Waiting | undefined {
+  get first(): Pending | undefined {
     return this.#items[this.#first]
   }
 
-  push(item: Waiting): void {
+  push(item: Pending): void {
     this.#items.push(item)
   }
 
@@ -52,8 +54,10 @@ export class Writer {
   readonly #link: Pick<KafkaLink, 'time' | 'entropy'>
   readonly #port: JobPort
   readonly #keys: JobKeys
-  /** What workers report goes first, so that a flood of adds does not idle them. */
-  readonly #lines = [new Line(), new Line()] as const
+  /**
+   * The reports of workers, and all other operations. The reports go first, so that a flood of adds does not idle the workers.
+   */
+  readonly #fifos = [new Fifo(), new Fifo()] as const
   #waitingBytes = 0
   #bytesMax = requestBytesMax
   #session: { readonly lease: Lease; request: number } | undefined
@@ -80,7 +84,7 @@ export class Writer {
     this.#waitingBytes += bytes
     this.sending ??= this.#sendAll()
     return new Promise((resolve, reject) =>
-      this.#lines[isOfWorker ? 0 : 1].push({ operation, bytes, signal, resolve, reject }),
+      this.#fifos[isOfWorker ? 0 : 1].push({ operation, bytes, signal, resolve, reject }),
     )
   }
 
@@ -95,15 +99,15 @@ export class Writer {
     this.sending = undefined
   }
 
-  #take(bytesMax: number, countMax: number): Waiting[] {
-    const batch: Waiting[] = []
+  #take(bytesMax: number, countMax: number): Pending[] {
+    const batch: Pending[] = []
     let [bytes, count] = [0, 0]
-    for (const line of this.#lines)
-      for (let next = line.first; next !== undefined; next = line.first) {
+    for (const fifo of this.#fifos)
+      for (let next = fifo.first; next !== undefined; next = fifo.first) {
         bytes += next.bytes
         count += next.operation.kind === 'children' ? next.operation.children.jobs.length : 1
         if (batch.length > 0 && (bytes > bytesMax || count > countMax)) return batch
-        line.shift()
+        fifo.shift()
         this.#waitingBytes -= next.bytes
         if (next.signal?.aborted === true)
           next.reject(new QuorateError('cancelled', 'the call was aborted by its signal'))
@@ -112,7 +116,7 @@ export class Writer {
     return batch
   }
 
-  async #deliver(batch: readonly Waiting[]): Promise<void> {
+  async #deliver(batch: readonly Pending[]): Promise<void> {
     let results: readonly JobResult[]
     try {
       results = await this.#request(batch.map(({ operation }) => operation))
@@ -125,7 +129,7 @@ export class Writer {
       }
       for (const { reject } of batch) reject(error)
       // Each of the others would wait as long, and must not overtake an operation that may still happen.
-      const unsent = isPassing(error) ? this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY) : []
+      const unsent = isTransient(error) ? this.#take(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY) : []
       for (const { reject } of unsent)
         reject(new QuorateError('timeout', `it was not sent: ${messageOf(error)}`))
       return
@@ -153,7 +157,7 @@ export class Writer {
           this.#session?.lease.release().catch(() => undefined)
           stamp = undefined
         }
-        const goesOn = isSessionLost ? !mayHaveRun : isPassing(error)
+        const goesOn = isSessionLost ? !mayHaveRun : isTransient(error)
         if (!goesOn || time.monotonicMs() >= endMs)
           throw mayHaveRun ? outcomeUnknown(error) : explained(error)
         await sleep(time, backoffMs(retries, attempt, randomUnit(entropy)))
@@ -168,7 +172,7 @@ export class Writer {
   }
 }
 
-/** An upper bound for the bytes of an operation, except for texts that are not ASCII. */
+/** Returns an upper bound for the bytes of an operation, except for texts that are not ASCII. */
 function sizeOf(operation: JobOperation): number {
   const headBytes = 64
   switch (operation.kind) {
@@ -193,7 +197,7 @@ function outcomeUnknown(cause: unknown): QuorateError {
   })
 }
 
-/** Says what to do about a server that has no job queues. */
+/** Returns the error, with advice to upgrade if it comes from a server that has no job queues. */
 export function explained(cause: unknown): unknown {
   if (!isQuorateError(cause, 'unimplemented', 'cluster-version-too-low')) return cause
   const text = `jobs need a Quorate cluster whose nodes all have this release; upgrade the nodes first (${cause.message})`

@@ -2,7 +2,7 @@
 
 import { sleep } from '../../../src/base/io/index.ts'
 import { isQuorateError, type SeededRandom } from '../../../src/base/util/index.ts'
-import { isOfCluster } from '../../../src/sdk/jobs/failures.ts'
+import { isClusterFailure } from '../../../src/sdk/jobs/failures.ts'
 import {
   type JobClient,
   type JobWorker,
@@ -248,6 +248,6 @@ async function patiently(job: RunningJob<Plan>, work: Promise<void>): Promise<vo
 
 /** An error ends the run, unless a handler has planned it or a fault of the cluster has interrupted a step. */
 function rethrowBugs(error: unknown, job: unknown): void {
-  const isExpected = job === undefined || isOfCluster(error) || (error as Error).message === 'planned'
+  const isExpected = job === undefined || isClusterFailure(error) || (error as Error).message === 'planned'
   if (!isExpected) void Promise.reject(error)
 }
