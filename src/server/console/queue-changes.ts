@@ -13,7 +13,7 @@ export interface Letters {
   readonly untilMs: number
 }
 
-/** Error `topic-not-found`, because the change would create the queue. */
+/** Pauses or resumes a queue. Error `topic-not-found` if it does not exist, because the change would create it. */
 export async function setPaused(visit: QueueVisit, queue: string, isPaused: boolean): Promise<void> {
   if ((await findQueue(visit, queue)) === undefined)
     throw new QuorateError('topic-not-found', 'There is no such queue.')
@@ -30,7 +30,7 @@ export async function removeLetter(
   return { removedCount: await write(visit, [operationOf(removal, letter)]), isDone: true }
 }
 
-/** Removes the oldest of the letters. */
+/** Retries or deletes the oldest of the letters, at most `stepLettersMax`. */
 export async function removeLetters(
   visit: QueueVisit,
   { queue, count, untilMs }: Letters,

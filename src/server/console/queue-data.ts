@@ -13,7 +13,7 @@ export type Part<Value> = { readonly value: Value } | { readonly problem: string
 
 export type Removal = 'retry' | 'delete'
 
-/** Of all queues together. */
+/** The quota that all queues share, and how much of it they use. */
 export interface Quota {
   readonly usedBytes: number
   readonly quotaBytes: number
@@ -26,7 +26,7 @@ export interface ReportedQueue extends QueueSummary {
 
 export interface QueuesReport extends Quota {
   readonly queues: readonly ReportedQueue[]
-  /** Of all pages. */
+  /** The number of queues on all pages. */
   readonly total: number
 }
 
@@ -42,7 +42,7 @@ export interface Page<Item> {
 /** What the visitor may change in a queue. */
 export interface QueueRights {
   readonly mayPause: boolean
-  /** Retry and delete dead letters. */
+  /** Whether the visitor may retry and delete dead letters. */
   readonly mayRepair: boolean
 }
 
@@ -53,10 +53,10 @@ export interface QueueDetails extends ReportedQueue, Quota, QueueRights {
     readonly limits: readonly (readonly [title: string, text: string])[]
     readonly schedules: Page<Omit<ScheduleReport, 'data'>>
   }>
-  /** Those with the most waiting jobs. */
+  /** The keys with the most waiting jobs. */
   readonly keys: Part<readonly { readonly key: string; readonly waiting: number; readonly running: number }[]>
   readonly listedState: StateName
-  /** They have only the beginnings of their data and results, and no stack. */
+  /** The jobs in `listedState`, with only the beginnings of their data and results, and without stacks. */
   readonly jobs: Part<Page<ListedJobReport>>
 }
 
@@ -66,7 +66,7 @@ export interface QueueReport {
 }
 
 export interface JobDetails extends JobReport, QueueRights {
-  /** Of the step that was asked for, or else of the first that has some. They have the beginnings of their results. */
+  /** The children of the requested step, or else of the first step that has some, with the beginnings of their results. */
   readonly children: (Page<ChildReport> & { readonly step: string }) | undefined
 }
 

@@ -38,7 +38,7 @@ export interface QueueVisit {
   wallMs(): number
 }
 
-export interface QueueQuestion {
+export interface QueueRequest {
   readonly queue: string
   readonly state: StateName
   /** The `next` of the page of jobs before. */
@@ -46,32 +46,32 @@ export interface QueueQuestion {
   readonly firstSchedule: number
 }
 
-export interface JobQuestion {
+export interface JobRequest {
   readonly queue: string
   readonly id: string
-  /** Unless it is 0, it finds the job. */
+  /** The number of the job, or 0 to find it by its id. */
   readonly number: number
   readonly step: string | undefined
   readonly firstChild: number
 }
 
-export async function readQueues(visit: QueueVisit, question: ListRequest): Promise<QueuesReport> {
+export async function readQueues(visit: QueueVisit, request: ListRequest): Promise<QueuesReport> {
   const { queues, ...quota } = await visit.calls.jobs('Describe', countsOf(''))
-  const { page, total } = pageOf(queues, question)
+  const { page, total } = pageOf(queues, request)
   return { queues: page.map((queue) => reportedOf(queue, visit.wallMs())), total, ...quota }
 }
 
-export async function readQueue(visit: QueueVisit, question: QueueQuestion): Promise<QueueReport> {
-  const found = await findQueue(visit, question.queue)
+export async function readQueue(visit: QueueVisit, request: QueueRequest): Promise<QueueReport> {
+  const found = await findQueue(visit, request.queue)
   if (found === undefined) return {}
   const { queue, ...quota } = found
   const readMs = visit.wallMs()
   const [settings, keys, jobs] = await Promise.all([
-    partOf(readSettings(visit, question)),
+    partOf(readSettings(visit, request)),
     partOf(readKeys(visit, queue.name)),
-    partOf(readJobs(visit, question)),
+    partOf(readJobs(visit, request)),
   ])
-  const parts = { settings, keys, listedState: question.state, jobs }
+  const parts = { settings, keys, listedState: request.state, jobs }
   return {
     queue: { ...reportedOf(queue, readMs), ...quota, ...visit.rightsIn(queue.name), readMs, ...parts },
   }
@@ -95,18 +95,18 @@ export async function findQueue({ calls }: QueueVisit, name: string): Promise<Fo
   }
 }
 
-export async function readJob(visit: QueueVisit, question: JobQuestion): Promise<OneJobReport> {
-  const { queue, id, number } = question
+export async function readJob(visit: QueueVisit, request: JobRequest): Promise<OneJobReport> {
+  const { queue, id, number } = request
   const job = jobReportOf(await visit.calls.jobs('Inspect', { queue, id, number }))
   return {
-    job: job && { ...job, ...visit.rightsIn(queue), children: await readChildren(visit, job, question) },
+    job: job && { ...job, ...visit.rightsIn(queue), children: await readChildren(visit, job, request) },
   }
 }
 
 async function readChildren(
   { calls }: QueueVisit,
   { number, steps }: JobReport,
-  { queue, step: wanted, firstChild: first }: JobQuestion,
+  { queue, step: wanted, firstChild: first }: JobRequest,
 ): Promise<JobDetails['children']> {
   const parents = steps.filter(({ childCount }) => childCount > 0)
   const step = parents.find(({ name }) => name === wanted) ?? parents[0]
@@ -124,7 +124,7 @@ async function readChildren(
 
 async function readSettings(
   { calls }: QueueVisit,
-  { queue: name, firstSchedule: first }: QueueQuestion,
+  { queue: name, firstSchedule: first }: QueueRequest,
 ): Promise<ValueOf<'settings'>> {
   const [queue] = (await calls.jobs('Describe', { ...countsOf(name), withSettings: true })).queues
   const all = queue === undefined ? [] : scheduleReportsOf(queue)
@@ -138,7 +138,7 @@ async function readKeys({ calls }: QueueVisit, name: string): Promise<ValueOf<'k
 
 async function readJobs(
   { calls }: QueueVisit,
-  { queue, state, after }: QueueQuestion,
+  { queue, state, after }: QueueRequest,
 ): Promise<ValueOf<'jobs'>> {
   const request = { queue, state: jobState[state], after, limit: pageLength, dataBytesMax: previewLength }
   const { jobs, next, position, total } = await calls.jobs('List', request)
@@ -158,7 +158,7 @@ function countsOf(queue: string) {
   return { queue, withSettings: false, keysMax: 0 }
 }
 
-/** Its `next` is the position of the next page. */
+/** Returns a page of a list that is addressed by position, so its `next` is the position of the next page. */
 function countedPage<Item>(items: readonly Item[], position: number, total: number): Page<Item> {
   const end = position + items.length
   return { items, position, total, next: end < total ? `${end}` : undefined }

@@ -10,13 +10,13 @@ import type { NamesReport } from './topic-data.ts'
 
 export interface QueueSource {
   readonly time: Pick<Time, 'wallMs'>
-  /** What the page offers. The job service decides about each change. `host` is the visitor's IP address. */
+  /** Returns which changes the page offers. The job service decides about each change. `host` is the visitor's IP address. */
   rightsOf(proof: Proof, host: string, queue: string): QueueRights
 }
 
 type Route = (visit: QueueVisit, query: URLSearchParams) => Promise<unknown>
 
-/** Of all consoles that are open at this node. Each may hold the counts of all queues in memory. */
+/** Limits the running requests of all consoles at this node, because each may hold the counts of all queues in memory. */
 const runningCountMax = 16
 
 const queueOf = (query: URLSearchParams): string => query.get('queue') ?? ''

@@ -2,9 +2,9 @@ import { sleep } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { BridgeNode } from './contract.ts'
 
-const retryMs = { passing: 100, lasting: 1_000 } as const
+const retryMs = { transient: 100, lasting: 1_000 } as const
 /** A change of a leader takes fewer attempts than this. */
-const passingFailuresMax = 20
+const transientFailuresMax = 20
 
 /** Repeats `work` until it succeeds or the signal is aborted. A failure that lasts is logged once. It never rejects. */
 export async function persist(
@@ -19,11 +19,11 @@ export async function persist(
       return await work()
     } catch (error) {
       if (!isQuorateError(error)) return failed(error)
-      if (!isLasting && !signal.aborted && (error.code === 'disk-full' || count > passingFailuresMax)) {
+      if (!isLasting && !signal.aborted && (error.code === 'disk-full' || count > transientFailuresMax)) {
         isLasting = true
         logger.log('warn', 'jobs-not-copied', { queue, cause: error.message })
       }
-      await sleep(time, isLasting ? retryMs.lasting : retryMs.passing, signal)
+      await sleep(time, isLasting ? retryMs.lasting : retryMs.transient, signal)
     }
   }
 }

@@ -15,7 +15,7 @@ export interface BridgeNode {
   readonly quotaBytes: number
   /** Whether this node leads group 0, and the cluster version allows jobs. */
   isInCharge(): boolean
-  /** Gets an error that is a bug. */
+  /** Stops the node, because this error is a bug. */
   failed(error: unknown): void
 }
 
@@ -36,7 +36,7 @@ export interface Progress {
 
 export interface Pages {
   /**
-   * Copies the records behind the position, or as many as the quota allows. Errors: `disk-full` if it allows none;
+   * Copies a page of the records from the position on, or as many as the quota allows. Errors: `disk-full` if it allows none;
    * `topic-not-found` if the queue no longer has this topic; the reason of the signal; those of reads and proposals.
    */
   copy(source: Source, signal: AbortSignal, isOverQuota?: boolean): Promise<Progress>
@@ -44,7 +44,7 @@ export interface Pages {
 
 /** Turns the records of one page into jobs, in their order. */
 export interface Translation {
-  /** Returns undefined for a record that no longer counts. */
+  /** Returns the job of a record, or undefined if an earlier release has finished, replaced or removed it. */
   jobOf(record: CommittedRecord): CopiedJob | undefined
   /** Resolves with the keys that must change together with the jobs so far, if there are any. */
   transaction(): Promise<TransactionOperation | undefined>
@@ -52,15 +52,15 @@ export interface Translation {
 
 /** The queues that an earlier release has kept in topics. */
 export interface OldQueues {
-  /** Returns the queue that a topic shows to be such a one. */
+  /** Returns the name of the old queue that a topic may belong to, judging by the topic's name. */
   queueOf(topic: Topic): string | undefined
-  /** Returns no topics unless the queue is such a one. */
+  /** Returns the topics of an old queue, and none for any other queue. */
   topicsOf(queue: string): readonly Topic[]
   isMigrated(queue: string): boolean
   /** Copies all that the queue has now. It can be called again after any error. */
   migrate(queue: string, pages: Pages, signal: AbortSignal): Promise<void>
   /** Copies what programs of that release have changed since, apart from records. */
   follow(queue: string, signal: AbortSignal): Promise<void>
-  /** Returns undefined unless the queue is such a one. */
+  /** Returns the translation for a page of an old queue, and undefined for any other queue. */
   translationOf(source: Source, page: CommittedPage): Translation | undefined
 }

@@ -4,7 +4,7 @@ import { groupOf, partitionName } from '../../kafka/broker/index.ts'
 import type { BridgeNode, Source } from './contract.ts'
 
 const partitionsPerCall = 256
-/** A call returns after this time without news. */
+/** A call returns after this time if no partition has new records. */
 const waitMs = 2_000
 const timeoutMs = 2 * waitMs
 const retryMs = 100
@@ -27,7 +27,10 @@ export class EndWatch {
     this.#node = node
   }
 
-  /** From the next `start` until the signal is aborted, it calls `changed` once at first, and then after each change. */
+  /**
+   * Watches a partition from the next `start` until the signal is aborted. `changed` is called once at first, and then whenever
+   * the end of the partition has moved.
+   */
   add({ topic, partition }: Source, changed: () => void, signal: AbortSignal): void {
     const [group, name] = [groupOf(topic, partition), partitionName(topic, partition)]
     const found = this.#lanes

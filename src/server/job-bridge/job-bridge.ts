@@ -18,8 +18,8 @@ const topicSuffix = topicOfQueue('')
 
 /** What the leader does for a queue. */
 interface Plan {
-  /** Another text needs another plan. */
-  readonly text: string
+  /** Describes the topics and the state that the plan was made for. When that changes, the plan is replaced. */
+  readonly fingerprint: string
   readonly ended: AbortController
 }
 
@@ -49,7 +49,7 @@ export class JobBridge {
     this.#start()
   }
 
-  /** It does not wait for calls and proposals, which end with the node. */
+  /** Returns at once. Calls and proposals that are under way end with the node. */
   stop(): void {
     this.#stopListening()
     this.#stopping.abort()
@@ -118,14 +118,14 @@ export class JobBridge {
     const named = broker.topic(topicOfQueue(queue))
     const topics = isOld ? oldTopics : named?.id === topicId ? [named] : []
     const isMigrating = isOld && !this.#old.isMigrated(queue)
-    const text = isMigrating
+    const fingerprint = isMigrating
       ? 'migration'
       : [isOld, topicId, ...topics.map(({ id, partitions }) => `${id} ${partitions}`)].join()
-    if (this.#plans.get(queue)?.text === text) return
+    if (this.#plans.get(queue)?.fingerprint === fingerprint) return
     this.#endPlan(queue)
     const ended = new AbortController()
     const { signal } = ended
-    this.#plans.set(queue, { text, ended })
+    this.#plans.set(queue, { fingerprint, ended })
     if (isMigrating) return void this.#migrate(queue, ended)
     if (isOld) void this.#follow(queue, signal)
     if (topics.length === 0 && topicId !== '')
@@ -137,7 +137,10 @@ export class JobBridge {
       for (const partition of topic.partitions.keys()) this.#copy(queue, topic, partition, signal)
   }
 
-  /** The queue may be obliterated and need another migration before the next tick has seen the end of this one. */
+  /**
+   * Migrates a queue, and then ends its plan. Otherwise a queue that is obliterated and restored before the next tick would keep
+   * this plan, and never get its second migration.
+   */
   async #migrate(queue: string, ended: AbortController): Promise<void> {
     await persist(this.#node, queue, ended.signal, () => this.#old.migrate(queue, this.#pages, ended.signal))
     if (!ended.signal.aborted) this.#endPlan(queue)
@@ -148,7 +151,7 @@ export class JobBridge {
       await persist(this.#node, queue, signal, () => this.#old.follow(queue, signal))
   }
 
-  /** Each partition has a signal of its own, because one with many listeners is slow. */
+  /** Starts to copy a partition. It gets a signal of its own, because a signal with many listeners is slow. */
   #copy(queue: string, topic: Topic, partition: number, ended: AbortSignal): void {
     const source = { queue, topic, partition }
     const signal = AbortSignal.any([ended])

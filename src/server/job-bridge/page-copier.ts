@@ -7,7 +7,7 @@ import type { BridgeNode, OldQueues, Pages, Progress, Source, Translation } from
 import { jobOfRecord, sizeOfCopy } from './record-jobs.ts'
 
 const timeoutMs = 3_000
-/** Each page that is under way holds its records in memory. */
+/** Limits the pages that are copied at the same time, because each holds its records in memory. */
 const pagesMax = 8
 /** An entry ends with the job that reaches this size. */
 const entryBytesMax = 1024 * 1024
@@ -64,7 +64,7 @@ export class PageCopier implements Pages {
     })
   }
 
-  /** `position` must be that of a `Progress`. Errors: those of a proposal. */
+  /** Deletes the copied records. `position` must be that of a `Progress`. Errors: those of a proposal. */
   deleteBefore({ topic, partition }: Source, position: number): Promise<void> {
     return this.#node.broker.committed.deleteBefore(topic, partition, position, timeoutMs)
   }
@@ -74,7 +74,10 @@ export class PageCopier implements Pages {
     return { jobOf: (record) => jobOfRecord(source, record, nowMs), transaction: async () => undefined }
   }
 
-  /** The state machine checks the quota too, but for all jobs of the entry together. */
+  /**
+   * Returns the jobs that fit into an entry and into the quota, and the offset after them. The state machine checks the quota
+   * too, but it would refuse the whole entry.
+   */
   #translate({ queue }: Source, page: CommittedPage, translation: Translation, roomBytes: number) {
     const copies: CopiedJob[] = []
     let bytes = 0
@@ -94,7 +97,10 @@ export class PageCopier implements Pages {
     return { copies, next: page.next }
   }
 
-  /** A copy would create a queue again that has been obliterated during the read. */
+  /**
+   * Throws unless the queue still has this topic. Otherwise a copy would create a queue again that was obliterated during the
+   * read.
+   */
   async #requireTopic({ queue, topic }: Source): Promise<void> {
     const { jobs, broker } = this.#node
     const topicId = await jobs.readLocally((reads) => reads.queue(queue)?.topicId)

@@ -3,7 +3,7 @@ import { persist } from './attempts.ts'
 import type { BridgeNode, Source } from './contract.ts'
 import type { PageCopier } from './page-copier.ts'
 
-/** The pages of this time share one deletion. */
+/** A deletion waits this long, so that one covers several pages. */
 const deleteAfterMs = 250
 
 /** Copies the records of one partition whenever it has new ones, and then deletes them. It is idle in between. */
@@ -12,10 +12,10 @@ export class PartitionCopier {
   readonly #pages: PageCopier
   readonly #source: Source
   readonly #signal: AbortSignal
-  #hasNews = false
+  #hasNewRecords = false
   #isCopying = false
   #isDeleting = false
-  /** The records before it are copied, and not yet deleted. It is 0 while there are none. */
+  /** The records before this offset are copied, and not yet deleted. It is 0 while there are none. */
   #deletableEnd = 0
 
   constructor(node: BridgeNode, pages: PageCopier, source: Source, signal: AbortSignal) {
@@ -25,19 +25,19 @@ export class PartitionCopier {
     this.#signal = signal
   }
 
-  /** The end of the partition has changed. */
+  /** Copies the new records, because the end of the partition has moved. */
   wake(): void {
-    this.#hasNews = true
+    this.#hasNewRecords = true
     if (!this.#isCopying) void this.#copy()
   }
 
   async #copy(): Promise<void> {
     this.#isCopying = true
-    while (this.#hasNews && !this.#signal.aborted)
+    while (this.#hasNewRecords && !this.#signal.aborted)
       await persist(this.#node, this.#source.queue, this.#signal, async () => {
-        this.#hasNews = false
+        this.#hasNewRecords = false
         const { start, position, end } = await this.#pages.copy(this.#source, this.#signal)
-        this.#hasNews ||= position < end
+        this.#hasNewRecords ||= position < end
         this.#deletableEnd = position > start ? position : 0
         if (!this.#isDeleting) void this.#delete()
       })

@@ -8,9 +8,10 @@ import type { Source } from './contract.ts'
 /** A handler does not get the headers of the queue itself, nor those that a share group adds to a dead letter. */
 const ownHeaders =
   /^(job\.(id|due|priority|key|failures|interruptions|error|stack|token|scheduled|postponed|status)$|__dlq\.errors\.)/
-/** This is the last time that a `Date` can have. */
+/** The default limit of `countOf`: the last time that a `Date` can have. */
 const countMax = 8.64e15
 
+/** A `CopiedJob` with the two fields that are optional in the protocol. */
 export interface WholeCopy extends CopiedJob {
   readonly job: NewJob
   readonly status: JobStatus
@@ -79,7 +80,8 @@ export function asDeadLetter(copy: WholeCopy, error: string): WholeCopy {
 }
 
 /**
- * A cluster that is restored from a backup keeps its topic ids and uses offsets again, so the id also has a checksum of the data.
+ * Returns the id for a record that names none. A cluster that is restored from a backup keeps its topic ids and uses offsets
+ * again, so the id has a checksum of the data besides the place of the record.
  */
 export function derivedId(place: readonly (string | number | undefined)[], data: Uint8Array): string {
   return [...place, crc32c(data).toString(16)].join('-')
@@ -110,7 +112,7 @@ export function sizeOfCopy({ job, status = blankStatus, stack }: CopiedJob): num
   return texts.reduce((sum, { length }) => sum + length, growthOfJob(job) + headerBytes)
 }
 
-/** A header that does not fit into the limit is left out. */
+/** Returns the headers that a handler gets. One that does not fit into the limit is left out. */
 function passedHeaders({ headers }: CommittedRecord): NewJob['headers'] {
   let roomBytes: number = jobLimits.headerBytes
   return headers.flatMap(({ key: name, value }) => {

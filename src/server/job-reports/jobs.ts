@@ -11,16 +11,16 @@ import {
 
 export type StateName = keyof typeof jobState
 
-/** In the order of their numbers. */
+/** The names of the states, in the order of their numbers. */
 export const stateNames = Object.keys(jobState) as readonly StateName[]
 
-/** Of the data, a result or an error in a list. */
+/** A list shows this much of the data, a result or an error. */
 export const previewLength = 200
 
-/** The progress and the result are JSON. */
+/** A job as a list shows it. Its progress and its result are JSON. */
 export interface ListedJobReport {
   readonly id: string
-  /** It also finds a job whose id belongs to another one. */
+  /** The number that the cluster has given to the job. Unlike the id, it is never shared or used again. */
   readonly number: number
   readonly state: StateName
   /** When it got its state. */
@@ -29,15 +29,15 @@ export interface ListedJobReport {
   readonly dueMs: number | undefined
   readonly priority: keyof typeof jobPriority
   readonly key: string | undefined
-  /** The runs that have thrown. */
+  /** The number of runs that have thrown. */
   readonly attempts: number
   readonly error: string | undefined
   readonly stack: string | undefined
   readonly progress: string | undefined
   readonly result: string | undefined
-  /** As much as was asked for. Undefined if the job is over and has not kept it. */
+  /** The data as text, cut to the requested length. Undefined if the job is over and has not kept it. */
   readonly data: string | undefined
-  /** Of the whole data. */
+  /** The size of the whole data. */
   readonly dataBytes: number | undefined
 }
 
@@ -45,7 +45,7 @@ export interface JobReport extends ListedJobReport {
   readonly addedMs: number
   readonly interruptions: number
   readonly parent: { readonly queue: string; readonly id: string } | undefined
-  /** The latest ones, in their order. */
+  /** The latest failures, the oldest of them first. */
   readonly failures: readonly { readonly timeMs: number; readonly error: string }[]
   readonly steps: readonly StepReport[]
 }
@@ -58,9 +58,9 @@ export interface StepReport {
   readonly standing: string
   /** When it was done, or when its wait ends. */
   readonly timeMs: number | undefined
-  /** JSON. */
+  /** The recorded value, as JSON. */
   readonly value: string | undefined
-  /** The children that it has added. */
+  /** The number of children that it has added. */
   readonly childCount: number
 }
 
@@ -69,7 +69,7 @@ export interface ChildReport {
   readonly id: string
   readonly number: number
   readonly state: StateName
-  /** JSON. */
+  /** The result, as JSON. */
   readonly result: string | undefined
   readonly error: string | undefined
 }
@@ -105,7 +105,10 @@ export function childReportOf({ queue, id, number, state, result, error }: JobCh
   return { queue, id, number, state: nameIn(jobState, state), ...outcome }
 }
 
-/** Bytes that are not UTF-8 become hexadecimal. A beginning ends with "…", and may have been cut within a character. */
+/**
+ * Returns data as text, or in hexadecimal if it is not UTF-8. With `isBeginning`, the bytes may end within a character, and the
+ * text ends with "…".
+ */
 export function dataText(bytes: Uint8Array, isBeginning = false): string {
   const ending = isBeginning ? '…' : ''
   for (const leftOut of isBeginning ? [0, 1, 2, 3] : [0]) {

@@ -21,7 +21,7 @@ export interface QueueSummary extends Readonly<Record<StateName, number>> {
 
 export interface ScheduleReport {
   readonly name: string
-  /** In words. */
+  /** When it recurs, in words. */
   readonly timing: string
   readonly cron: string | undefined
   readonly timeZone: string | undefined

@@ -15,11 +15,15 @@ import { OldKeyCopier } from './old-key-copier.ts'
 const timeoutMs = 5_000
 /** Old workers get this time to see a change of the settings. */
 const noticeMs = 500
-/** A worker that connects again after the restart of its node misses the first notice. */
+/** The notice is repeated after these times, because a worker that is reconnecting after the restart of its node misses it. */
 const noticeAgainMs = [5_000, 20_000, 60_000]
+/** The migration waits this long for the jobs that old workers are running. */
 const runningMsMax = 30_000
 const runningPollMs = 250
-/** These settings pause an old worker and make it ask for a seat. It then finds a fence, which it reports. */
+/**
+ * These settings make an old worker tell its user of the new release. They pause it, and their limit on concurrency makes it read
+ * the key `seats`. That is a fence, which it reports as an error.
+ */
 const notice = utf8Encode(
   JSON.stringify({ format: formats.old, isPaused: true, concurrency: 1, isNotice: true }),
 )
@@ -88,7 +92,10 @@ export class JobQueueMigration implements OldQueues {
     logger.log(level, 'job-queue-migrated', { queue, unreadSchedules, statusesWithoutRecord })
   }
 
-  /** It also gives the queue its topic for producers, which thus stays in use when the other topics are deleted. */
+  /**
+   * See `OldQueues.follow`. It also gives the queue its topic for producers, which thus stays in use when the other topics are
+   * deleted.
+   */
   async follow(queue: string, signal: AbortSignal): Promise<void> {
     const { core, broker, time } = this.#node
     await this.#keys.copyControl(queue, signal)
@@ -113,14 +120,19 @@ export class JobQueueMigration implements OldQueues {
     orThrow(result)
   }
 
-  /** A delayed job moves from the last partition towards the first, so none passes the copy. */
+  /**
+   * Returns the partitions of a queue in the order in which old workers move a job through them, so that the copy misses no job
+   * that moves. A delayed job goes from the last partition towards the first.
+   */
   #sourcesOf(queue: string): Source[] {
     return this.topicsOf(queue).flatMap((topic) =>
       topic.partitions.map((_, at) => ({ queue, topic, partition: topic.partitions.length - 1 - at })),
     )
   }
 
-  /** A worker that runs does not report settings that it cannot read, so it gets a notice between two fences. */
+  /**
+   * Shows the `notice` for a moment, and then fences the settings again. A running worker would not report that fence by itself.
+   */
   async #notifyWorkers(queue: string, signal: AbortSignal): Promise<void> {
     const { time, core } = this.#node
     const { settings, seats } = keysOf(queue)

@@ -28,7 +28,7 @@ const keysPerPage = 500
 const timeoutMs = 7_000
 /** The end of a lease deletes all its keys in one entry, so it gets only so many. */
 const keysPerLease = 10_000
-/** A key stays for its whole time, and at most this much longer. */
+/** A lease gets new keys for this long, and lasts this much longer than their TTL. So no key expires early. */
 const leaseUseSeconds = 3_600
 
 type Core = Pick<ConsistentCoreReads, 'range' | 'catalog' | 'leaseTimes'>
@@ -58,7 +58,7 @@ export class KeyChanges {
     this.#written.set(key, value)
   }
 
-  /** Returns undefined if no key was used. */
+  /** Returns the transaction, or undefined if no key was read or written. */
   transaction(lease: LeaseId = 0n): TransactionOperation | undefined {
     if (this.#read.size + this.#written.size === 0) return undefined
     const compare = Array.from(this.#read, ([key, pair]): Compare => {
@@ -80,7 +80,7 @@ export class KeyChanges {
   }
 }
 
-/** Returns the first keys with a prefix that come behind `after`. */
+/** Returns the first keys with a prefix that come after the key `after`. */
 export function keysUnder(
   core: Core,
   prefix: string,
@@ -135,7 +135,7 @@ export class SharedLeases {
     this.#ttlSeconds = ttlSeconds + leaseUseSeconds
   }
 
-  /** Errors: those of a proposal. */
+  /** Resolves with a lease for this many more keys. Errors: those of a proposal. */
   async leaseFor(keyCount: number): Promise<LeaseId> {
     const { group, core, time, entropy } = this.#node
     const [last, nowMs] = [this.#last, time.monotonicMs()]

@@ -8,17 +8,17 @@ import { keysOf } from './old-job-keys.ts'
 import { topicsOf } from './old-job-records.ts'
 import type { OldKeyCopier } from './old-key-copier.ts'
 
-/** A request looks for old data unless an earlier one has found none within this time. */
-const clearMs = 1_000
-const clearQueuesMax = 10_000
+/** The finding that a queue has nothing to migrate is cached for this long. */
+const cacheMs = 1_000
+const cachedQueuesMax = 10_000
 
 /** Holds back the requests for a queue until that is migrated. Each voter has one. */
 export class MigrationGate {
   readonly #node: MigratingNode
   readonly #keys: OldKeyCopier
   readonly #stopped: AbortSignal
-  /** These queues had nothing to migrate a moment ago, with these topics. */
-  readonly #clear = { queues: new Set<string>(), untilMs: 0, topics: [] as readonly Topic[] }
+  /** The queues that have nothing to migrate. It is valid until `untilMs`, and while the broker has the same `topics`. */
+  readonly #cache = { queues: new Set<string>(), untilMs: 0, topics: [] as readonly Topic[] }
   /** The queues without topics whose keys this node is copying. */
   readonly #copying = new Map<string, Promise<void>>()
 
@@ -31,22 +31,22 @@ export class MigrationGate {
   /** See `JobTopics.migrated`. */
   migrated(queue: string, waitMs: number): Promise<void> | undefined {
     const { time, core, broker } = this.#node
-    const clear = this.#clear
+    const cache = this.#cache
     const nowMs = time.monotonicMs()
     // A restore can bring the topics of an old queue.
-    if (clear.topics !== broker.topics()) clear.untilMs = 0
-    if (nowMs < clear.untilMs && clear.queues.has(queue)) return undefined
+    if (cache.topics !== broker.topics()) cache.untilMs = 0
+    if (nowMs < cache.untilMs && cache.queues.has(queue)) return undefined
     if (queue.length > jobLimits.nameLength || this.#stopped.aborted) return undefined
-    if (nowMs >= clear.untilMs || clear.queues.size >= clearQueuesMax) {
-      clear.queues.clear()
-      clear.untilMs = nowMs + clearMs
-      clear.topics = broker.topics()
+    if (nowMs >= cache.untilMs || cache.queues.size >= cachedQueuesMax) {
+      cache.queues.clear()
+      cache.untilMs = nowMs + cacheMs
+      cache.topics = broker.topics()
     }
     const hasTopics = topicsOf(broker, queue).length > 0
     if (hasTopics && !isMigrated(this.#node, queue)) return this.#awaitMigration(queue, waitMs)
     if (!hasTopics && keysUnder(core, keysOf(queue).control, undefined, 1).length > 0)
       return this.#copyLoneKeys(queue)
-    clear.queues.add(queue)
+    cache.queues.add(queue)
     return undefined
   }
 
@@ -67,12 +67,15 @@ export class MigrationGate {
     })
   }
 
-  /** No topic tells of a queue that has only been paused or limited, so its first request finds it. */
+  /**
+   * Copies the keys of an old queue without topics, which has only been paused or limited. The bridge finds queues by their
+   * topics, so the first request has to do this.
+   */
   #copyLoneKeys(queue: string): Promise<void> {
     const copy = async (): Promise<void> => {
       try {
         await this.#keys.copyControl(queue, this.#stopped)
-        this.#clear.queues.add(queue)
+        this.#cache.queues.add(queue)
       } catch (error) {
         // The outcome of the copy may be unknown, but the request itself has done nothing.
         if (!isQuorateError(error, 'outcome-unknown')) throw error

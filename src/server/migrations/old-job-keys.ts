@@ -34,7 +34,7 @@ export function keysOf(queue: string): OldKeys {
   }
 }
 
-/** Returns no fields for a value that is no JSON object. */
+/** Returns the fields of a JSON object, and none for any other value. */
 export function fieldsOf(value: Uint8Array): Fields {
   return Object(parsed(utf8Decode(value) ?? ''))
 }
@@ -47,13 +47,16 @@ export function fenceWith(fields: Fields = {}): Uint8Array {
   return utf8Encode(JSON.stringify({ format: formats.fence, ...fields }))
 }
 
-/** Returns undefined if the end of a status's key is no id. */
+/** Returns the id with which the key of a status ends, or undefined if that is no valid id. */
 export function idOf(suffix: string): string | undefined {
   const id = parsed(suffix)
   return typeof id === 'string' && id !== '' && id.isWellFormed() ? id : undefined
 }
 
-/** Settings that could not be read counted as a pause. A limit that the old settings lack stays as it is. */
+/**
+ * Returns the change that applies old settings. Unreadable ones pause the queue, as they did for old workers. A limit that the
+ * old settings lack stays as it is.
+ */
 export function settingsOf(queue: string, fields: Fields): ConfigureQueue {
   const { count, perMs }: Fields = Object(fields.rateLimit)
   const rate = { count: countOf(count, limitMax), perMs: countOf(perMs, jobLimits.keepMs) }
@@ -66,7 +69,7 @@ export function settingsOf(queue: string, fields: Fields): ConfigureQueue {
   }
 }
 
-/** Returns undefined if no worker could have used the schedule. */
+/** Returns the schedule of an old key, or undefined if no worker could have used it. */
 export function scheduleOf(queue: string, name: string, fields: Fields): JobSchedule | undefined {
   const { cron, timeZone, everyMs }: Fields = Object(fields.timing)
   if (fields.format !== formats.old || typeof fields.value !== 'string') return undefined
@@ -98,7 +101,8 @@ export function isOver({ state }: Fields): boolean {
 }
 
 /**
- * Returns the job of a record with its status. A worker has written the status before the next record, so that is the newer one.
+ * Returns the job of a record with the status from its key. That can be newer than the record, because an old worker wrote it
+ * before the job's next record.
  */
 export function withStatus(copy: WholeCopy, fields: Fields): WholeCopy {
   const { state, progress, result } = fields

@@ -15,9 +15,9 @@ import {
   type WholeCopy,
 } from '../job-bridge/index.ts'
 
-/** An old program creates this topic last. */
+/** The topic with this suffix marks an old queue, because an old program creates it last. */
 const delayedSuffix = `${topicOfQueue('')}.delayed`
-/** The id of a recurring job has the names of its queue and its schedule. */
+/** The longest id is that of a recurring job, which has the names of its queue and its schedule. */
 const idLengthMax = 2 * jobLimits.textLength + 16
 const countMax = 1e9
 /** A queue has given these settings to its topics. */

@@ -16,7 +16,7 @@ import {
 } from './old-job-keys.ts'
 import { topicsOf } from './old-job-records.ts'
 
-/** An old program gets an error for the id of a copied job for this time. */
+/** The fence of a status stays this long. Until then, an old program that uses its id gets an error. */
 const statusFenceSeconds = 7 * 86_400
 /** An entry ends with the key that reaches this size. */
 const entryBytesMax = 1024 * 1024
@@ -38,7 +38,7 @@ export class OldKeyCopier {
     this.#leases = new SharedLeases(node, statusFenceSeconds)
   }
 
-  /** Resolves with the number of schedules that cannot be read. */
+  /** Copies the settings and the schedules. Resolves with the number of schedules that cannot be read. */
   async copyControl(queue: string, signal: AbortSignal): Promise<number> {
     await this.copySettings(queue, signal)
     const { schedules } = keysOf(queue)
@@ -58,6 +58,7 @@ export class OldKeyCopier {
     return unread.size
   }
 
+  /** Copies the settings and fences them. A queue with topics gets that fence even if it has no settings. */
   async copySettings(queue: string, signal: AbortSignal): Promise<void> {
     const key = keysOf(queue).settings
     for (;;) {
@@ -77,7 +78,10 @@ export class OldKeyCopier {
     }
   }
 
-  /** A status that is not over stays until its record comes. Resolves with the number of those. */
+  /**
+   * Copies the statuses of finished and cancelled jobs. Any other stays until its record comes. Resolves with the number of those
+   * that stay.
+   */
   async copyEndedStatuses(queue: string, signal: AbortSignal): Promise<number> {
     const { ids } = keysOf(queue)
     let leftCount = 0
@@ -94,7 +98,10 @@ export class OldKeyCopier {
     return leftCount
   }
 
-  /** Gives each key with a prefix to `take`, and again if one of its entry has changed meanwhile. */
+  /**
+   * Gives each key with a prefix to `take`, and commits the result in batches. A batch is repeated if one of its keys has changed
+   * meanwhile.
+   */
   async #copyKeys(queue: string, prefix: string, signal: AbortSignal, take: TakeKey): Promise<void> {
     const { core, time } = this.#node
     for await (const page of pagesOfKeys(core, time, prefix, signal)) {
@@ -115,6 +122,7 @@ export class OldKeyCopier {
     }
   }
 
+  /** Proposes a copy, whatever the quota. Resolves with false if a key of the transaction has changed. */
   commit(
     copy: CopiedJobs,
     transaction: TransactionOperation | undefined,
@@ -124,6 +132,7 @@ export class OldKeyCopier {
     return this.#node.jobs().copy(copy, { transaction, isOverQuota: true })
   }
 
+  /** Resolves with the transaction of the changes, whose fences expire after `statusFenceSeconds`. */
   async withLease(changes: KeyChanges): Promise<TransactionOperation | undefined> {
     return changes.transaction(
       changes.writeCount === 0 ? 0n : await this.#leases.leaseFor(changes.writeCount),

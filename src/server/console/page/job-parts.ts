@@ -23,7 +23,7 @@ export function stateView(state: string): ComponentChild {
   return level === undefined ? state : h('span', { class: `tag ${level}` }, state)
 }
 
-/** Without a number, it opens the job that has this id now. */
+/** Returns a link to a job. Without a number, it opens whichever job has this id by then. */
 export function jobLink(
   queue: string,
   { id, number }: { readonly id: string; readonly number?: number },
@@ -35,7 +35,10 @@ export function sectionView(title: string, ...content: ComponentChild[]): Compon
   return h('section', { key: title, 'aria-label': title }, h('h2', {}, title), ...content)
 }
 
-/** The server tells only where the next page begins, so a *trail* in the address has the beginnings of all pages so far. */
+/**
+ * Returns the cursor of the current page. The server tells only where the next page begins, so the address keeps a *trail*: the
+ * cursors of all pages so far.
+ */
 export function lastOfTrail(trail = ''): string | undefined {
   return trail.split('.').at(-1) || undefined
 }

@@ -14,12 +14,12 @@ import type { Query } from './topic-api.ts'
 
 export interface OpenJob {
   readonly queue: string
-  /** Undefined: the queue has none with the id in `options`. */
+  /** Undefined if the queue has no job with the id in `options`. */
   readonly job: JobDetails | undefined
   readonly options: Query
 }
 
-/** The page is drawn every second, and a job can have megabytes of text. */
+/** Caches the formatted texts, because the page is drawn every second and a job can have megabytes of text. */
 const shownTexts = new WeakMap<object, Map<string, string>>()
 
 /** One job with all that the cluster knows about it. */

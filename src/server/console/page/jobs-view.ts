@@ -17,7 +17,7 @@ const priority: Column = ['Priority', (job) => job.priority]
 const failed: Column = ['Failed', ({ attempts }) => countText(attempts)]
 const progress: Column = ['Progress', (job) => codeView(job.progress)]
 
-/** What tells most about the jobs of each state. The states are in the order of a job's life. */
+/** The columns for the jobs of each state. The states are in the order of a job's life. */
 export const columnsOfState: Readonly<Record<StateName, readonly Column[]>> = {
   waiting: [due, priority, failed],
   delayed: [due, priority, failed],

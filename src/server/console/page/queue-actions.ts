@@ -23,13 +23,16 @@ export function pauseAction({ name, isPaused }: QueueDetails, done: () => void):
   }
 }
 
-/** For the letters that the page has counted. The user has not agreed to those that come later. */
+/**
+ * Returns the action that retries or deletes the letters that the page has counted. The user has not agreed to those that come
+ * later.
+ */
 export function allLettersAction(
   { name, dead, readMs }: QueueDetails,
   removal: Removal,
   done: () => void,
 ): Action {
-  // The user can confirm again after a failure.
+  // The count outlasts a failure, after which the user can confirm again.
   let removedCount = 0
   return {
     id: `${removal} letters ${name}`,

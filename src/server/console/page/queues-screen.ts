@@ -13,7 +13,7 @@ import { pauseAction } from './queue-actions.ts'
 import type { Screen, Shell } from './screen.ts'
 import { type Query, readJob, readQueue, readQueues } from './topic-api.ts'
 
-/** The `options` are those that it was read with, so its buttons lead on from what it shows. */
+/** A queue with the `options` that it was read with, so that its buttons lead on from what the page shows. */
 interface OpenQueue {
   readonly details: QueueDetails
   readonly options: Query
@@ -21,7 +21,7 @@ interface OpenQueue {
 
 type Column = readonly [title: string, view: (queue: ReportedQueue) => ComponentChild]
 
-/** As for the alert QuorateJobsNearQuota. */
+/** The page warns above this share of the quota, like the alert QuorateJobsNearQuota. */
 const quotaShareMax = 0.8
 
 /** The columns of the list, which are also the facts of one queue. */
