@@ -10,12 +10,12 @@ import { startNext } from './runs.ts'
 import { isOver, type Job, type JobState, type Queue } from './state.ts'
 import { childAt, retryJob, stepRowOf } from './steps.ts'
 
-/** The pieces of work in one command: for the times and chores of all queues, and as many for their starts. */
+/** A command does about this many pieces of due work at most, and starts about as many jobs. */
 const workMax = 1_000
 const workPerStep = 32
 /** Expired statuses are invisible, so their removal can wait and share a command. */
 const expiryEveryMs = 1_000
-/** The time of work that a command has left over. */
+/** The due time for work that a command has left over. It is always in the past. */
 const atOnceMs = 1
 
 /** Ends a command. With `withDue`, it also serves the queues that the command has not changed, if they have work that is due. */
@@ -86,7 +86,7 @@ function doDueWork(state: JobState, queue: Queue): boolean {
   return expired !== undefined || (queue.isObliterated && removeOne(state, queue))
 }
 
-/** After a change of the limits for keys, each line is placed again. */
+/** Returns the next line that must be placed again after a change of the limits for keys, and moves the cursor past it. */
 function nextStaleLine({ index }: JobState, queue: Queue): number | undefined {
   if (queue.lineCursor === 0) return undefined
   const line = index.first(listOf(queue.number, ofQueue.lines), 0, queue.lineCursor)?.member

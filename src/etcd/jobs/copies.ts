@@ -31,7 +31,7 @@ export function continuesPositions(state: JobState, { queue, positions }: Copied
   )
 }
 
-/** The offset 0 needs no position, so it removes one. */
+/** Stores new positions. The offset 0 is the default, so it removes a position. */
 export function movePositions(state: JobState, queue: Queue, moved: readonly TopicPosition[]): void {
   if (moved.length === 0) return
   const others = positionsOf(state, queue).filter((old) => !moved.some((one) => isSamePartition(old, one)))
@@ -42,7 +42,10 @@ export function movePositions(state: JobState, queue: Queue, moved: readonly Top
   state.rows.set(partKey(queue.number, parts.positions), encodePositionsRow({ positions }))
 }
 
-/** A job with an id of its own is left out while that id is in use. Any other is added, and cannot be found by that id. */
+/**
+ * Adds a job with its state. If its id is in use, a job with `hasOwnId` is left out. Any other is added all the same, and cannot
+ * be found by that id.
+ */
 export function copyJob(state: JobState, queue: Queue, copied: CopiedJob): void {
   const [given, status] = [
     present(copied.job, 'a copy has a job'),

@@ -28,7 +28,7 @@ export class Entities<Row extends { readonly number: number }> {
   readonly #kind: EntityKind<Row>
   readonly #rows: Rows
   readonly #index: TupleSet
-  /** Undefined between commands. */
+  /** The rows that the current command has read or created, by their numbers. Undefined between commands. */
   #open: Map<number, Open<Mutable<Row>>> | undefined
 
   constructor(kind: EntityKind<Row>, rows: Rows, index: TupleSet) {
@@ -37,7 +37,7 @@ export class Entities<Row extends { readonly number: number }> {
     this.#index = index
   }
 
-  /** Within a command, a number always gives the same object. */
+  /** Returns the row with this number, if there is one. Within a command, that is always the same object. */
   find(number: number): Mutable<Row> | undefined {
     const open = this.#open?.get(number)
     if (open !== undefined) return open.row

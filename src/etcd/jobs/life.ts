@@ -72,7 +72,7 @@ export function enqueue(state: JobState, job: Job, dueMs: number): void {
   changeJob(state, job, () => setDue(state, job, dueMs))
 }
 
-/** For `changeJob`. A job that holds its key stays the first of its line. */
+/** Makes a job waiting or delayed. It must be called within `changeJob`. A job that holds its key stays the first of its line. */
 export function setDue(state: JobState, job: Job, dueMs: number): void {
   job.state = dueMs > state.nowMs ? jobState.delayed : jobState.waiting
   job.timeMs = state.nowMs
@@ -90,7 +90,7 @@ export function conclude(state: JobState, job: Job, outcome: number): void {
   tellParent(state, job, outcome)
 }
 
-/** Returns false if the job is over already. */
+/** Cancels a job and its replacement. Returns false if the job is over already and has no replacement. */
 export function cancelJob(state: JobState, job: Job): boolean {
   const hadNext = takeNext(state, job) !== undefined
   if (isOver(job)) {
@@ -114,7 +114,7 @@ export function cancelJob(state: JobState, job: Job): boolean {
 /** Lets the replacement of a job begin, or drops what a job that is over no longer needs. A job with a run waits for its end. */
 export function tidyJob(state: JobState, job: Job): void {
   if (job.lock !== 0) return
-  // The steps of a job have changed the world, so it goes on to its end.
+  // A job with steps has had effects, so it runs to its end before its replacement begins.
   if (job.hasNext && (isOver(job) || job.stepCount === 0)) {
     const next = present(takeNext(state, job), 'a job has the rows that it names')
     removeJob(state, job)
@@ -131,6 +131,7 @@ function dropLargeData({ rows }: JobState, job: Job): void {
   if (data !== undefined && data.length > keptDataBytesMax) rows.write(key, undefined, data)
 }
 
+/** Removes and returns the replacement that waits for the end of a job, if there is one. */
 function takeNext({ rows }: JobState, job: Job): ReturnType<typeof decodeNextRow> | undefined {
   if (!job.hasNext) return undefined
   job.hasNext = false

@@ -3,17 +3,17 @@ export const jobLimits = {
   queues: 10_000,
   /** The longest name of a topic, without the longest suffix that a queue's topics have had. */
   nameLength: 236,
-  /** Of an id, a key, and the name of a step or schedule. */
+  /** The length of an id, a key, and the name of a step or schedule. */
   textLength: 256,
   dataBytes: (512 * 1024) as number,
   headerBytes: (16 * 1024) as number,
-  /** Of a result, an event and the value of a step. */
+  /** The size of a result, an event and the value of a step. */
   valueBytes: (64 * 1024) as number,
   progressBytes: (4 * 1024) as number,
   errorLength: 1_000,
   stackLength: 16_000,
   steps: 1_000,
-  /** Each run gets the values of all steps. */
+  /** The values of all steps of a job together, because each run gets all of them. */
   stepBytes: (1024 * 1024) as number,
   children: 100_000,
   /** The levels of a flow, with its first job. */

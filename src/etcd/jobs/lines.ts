@@ -23,7 +23,10 @@ export function changeJob(state: JobState, job: Job, change: () => void): void {
   if (line !== undefined) placeLine(state, queue, line)
 }
 
-/** An absent job holds its key while it is delayed or sleeps, so that the later jobs of that key stay behind it. */
+/**
+ * Returns the counter of its line that includes a job, or undefined if it is in no line. A job is absent if it holds its key
+ * while it is delayed or sleeps, so that the later jobs of that key stay behind it.
+ */
 function counterOf(job: Job): 'runCount' | 'waitingCount' | 'absentCount' | undefined {
   if (job.isRemoved) return undefined
   if (job.lock !== 0) return 'runCount'
@@ -70,7 +73,7 @@ function hasRoom({ runCount, absentCount }: Line, limits: KeyLimits | undefined)
   return !limits?.concurrency || runCount < limits.concurrency
 }
 
-/** Returns the place of the waiting job that starts next. In order, that is the oldest, whatever its priority. */
+/** Returns the place of the waiting job that starts next. With `inOrder`, that is the oldest, whatever its priority. */
 export function firstOf({ index }: JobState, line: Line, limits: KeyLimits | undefined): Place {
   const list = listOf(line.number)
   if (limits?.inOrder !== true) return index.first(list) as Place

@@ -3,9 +3,9 @@ import type { JobError, JobResult, JobsCommand, JobTask } from '../codec/index.t
 import { settle } from './background.ts'
 import { continuesPositions, copyJob, movePositions } from './copies.ts'
 import {
+  checkNotRestoring,
   checkOperation,
   checkQueueCount,
-  checkWhole,
   configure,
   growthOf,
   growthOfJob,
@@ -26,7 +26,7 @@ const rowsPerSlice = 1_024
 
 export interface JobMachineOptions {
   readonly table: JobTable
-  /** Should be secret. It may differ between replicas. */
+  /** Seeds the hashes of the index. It should be secret, and may differ between replicas. */
   readonly hashSeed: number
   hasLease(id: bigint): boolean
 }
@@ -34,10 +34,10 @@ export interface JobMachineOptions {
 /** Runs the transaction of keys that belongs to a command. Returns whether its compares held, so that it has made its changes. */
 export type KeysPart = () => Steps<boolean>
 
-/** The state machine of all job queues. That of the keys drives it, and lends it a table. */
+/** The state machine of all job queues. The state machine of the keys drives it, and lends it a table. */
 export class JobMachine {
   readonly reads: JobReads
-  /** A command has run since the last `takeEvents`. */
+  /** Whether a command has run since the last `takeEvents`. */
   hasEvents = false
   readonly #state: JobState
   readonly #hasLease: (id: bigint) => boolean
@@ -62,7 +62,7 @@ export class JobMachine {
     return results
   }
 
-  /** A lease has ended, and so have its workers. */
+  /** Removes the workers of a lease that has ended. Their runs count as interrupted. */
   *endLease(lease: bigint, timeMs: number): Steps<void> {
     const state = this.#state
     const id = BigInt.asIntN(64, lease)
@@ -161,7 +161,7 @@ export class JobMachine {
     if (task?.kind !== 'copy') return undefined
     const bytes = task.copy.jobs.reduce((sum, { job }) => sum + growthOfJob(job), 0)
     return (
-      checkWhole(state.queueNamed(task.copy.queue)) ??
+      checkNotRestoring(state.queueNamed(task.copy.queue)) ??
       checkRoom(bytes, bytesMax - state.rows.usedBytes, bytesMax)
     )
   }
@@ -195,7 +195,10 @@ export class JobMachine {
   }
 }
 
-/** `bytesMax` is 0 while the node that has taken the request is short of disk space or memory. */
+/**
+ * Refuses `bytes` that do not fit into the quota. `bytesMax` is 0 while the node that has taken the request is short of disk
+ * space or memory.
+ */
 function checkRoom(bytes: number, roomBytes: number, bytesMax: number): JobError | undefined {
   if (bytes === 0 || bytes <= roomBytes) return undefined
   const cause =

@@ -11,7 +11,7 @@ export function notesOf({ rows }: JobState, job: Job): NotesRow {
   return (job.hasNotes && rows.read(partKey(job.number, parts.notes), decodeNotesRow)) || noNotes
 }
 
-/** The caller saves the job. */
+/** Writes the changed notes of a job. The caller saves the job. */
 export function changeNotes(state: JobState, job: Job, changes: Partial<NotesRow>): void {
   state.rows.set(partKey(job.number, parts.notes), encodeNotesRow({ ...notesOf(state, job), ...changes }))
   job.hasNotes = true

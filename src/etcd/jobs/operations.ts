@@ -45,7 +45,7 @@ export const unchanged: JobResult = {
 const changed: JobResult = { ...unchanged, changed: true }
 const resultOf = (isChanged: boolean): JobResult => (isChanged ? changed : unchanged)
 
-/** Returns the run that an operation speaks for. */
+/** Returns the run whose lock an operation carries, if it has one. */
 export function runOf(operation: JobOperation): RunId | undefined {
   switch (operation.kind) {
     case 'release':
@@ -98,7 +98,10 @@ function jobNamed(state: JobState, { queue, id }: JobName): Job | undefined {
   return unlessExpired(state.jobWithId(state.queueNamed(queue), id), state.nowMs)
 }
 
-/** Returns the state that clients see. The replacement of a job that is over is about to begin. */
+/**
+ * Returns the state that clients see. A job that is over and has a replacement is shown as waiting, because that is about to
+ * begin.
+ */
 export function shownState(job: Job): number {
   return job.hasNext && job.state >= jobState.finished ? jobState.waiting : job.state
 }
@@ -114,10 +117,10 @@ export function checkQueueCount(state: JobState, name: string): JobError | undef
   const queue = state.queueNamed(name)
   return queue === undefined && state.index.count(lists.queues) >= jobLimits.queues
     ? refusal('request-too-large', `a cluster can have ${jobLimits.queues} queues`)
-    : checkWhole(queue)
+    : checkNotRestoring(queue)
 }
 
-export function checkWhole(queue: Queue | undefined): JobError | undefined {
+export function checkNotRestoring(queue: Queue | undefined): JobError | undefined {
   return queue?.restore?.isRunning === true
     ? refusal('overloaded', `the queue ${queue.name} is being restored from a backup`)
     : undefined
@@ -140,7 +143,7 @@ export function checkOperation(
     case 'send': {
       const { name, value, id } = operation.send
       const job = jobNamed(state, operation.send)
-      const refused = checkWhole(state.queueNamed(operation.send.queue))
+      const refused = checkNotRestoring(state.queueNamed(operation.send.queue))
       if (refused !== undefined) return refused
       if (job === undefined) return refusal('job-not-found', `no job has the id ${id}`)
       return checkSteps(state, job, [{ name, kind: stepKind.event }], value)
@@ -161,7 +164,7 @@ export function checkOperation(
         : refusal('invalid-argument', `the queue ${queue?.name} has ${count} workers; stop them first`)
     }
     default:
-      return checkWhole(state.queueNamed(queueOf(operation)))
+      return checkNotRestoring(state.queueNamed(queueOf(operation)))
   }
 }
 

@@ -55,11 +55,15 @@ export const lists = {
   workers: 3,
 } as const
 
-/** A line has one list, its waiting jobs. So has a worker: its runs, by their locks. */
+/**
+ * Returns the number of a list that belongs to a row. A queue has those of `ofQueue`. A line has only one, its waiting jobs, and
+ * so has a worker: its runs, by their locks.
+ */
 export function listOf(owner: number, kind = 0): number {
   return owner * 32 + kind
 }
 
+/** Returns a rank that sorts by priority, and then by `order`, which is a value of the counter. */
 export function rankOf(priority: number, order: number): number {
   return priorities.indexOf(priority) * counterEnd + order
 }
@@ -82,6 +86,7 @@ export function seededHash(seed: number): Hash {
   }
 }
 
+/** Returns pairs of a list and the rank in it, in one flat array. So do the other `placesOf` functions. */
 export function placesOfJob(job: JobRow, hash: Hash): number[] {
   const { queue, state } = job
   const places: number[] = []

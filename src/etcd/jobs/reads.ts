@@ -148,7 +148,10 @@ export class JobReads {
     }
   }
 
-  /** It looks at the first job of each priority and at the longest run. 0: no job waits or runs. */
+  /**
+   * Returns since when the oldest waiting or running job is due, or 0 if there is none. It looks only at the first job of each
+   * priority and at the longest run.
+   */
   #oldestPendingMs(queue: Queue): number {
     const { index, jobs } = this.#state
     const firsts = [
@@ -178,7 +181,10 @@ export class JobReads {
     return job && this.#statusOf(job)
   }
 
-  /** Finished and cancelled jobs come with the latest expiry first. Error `invalid-argument`: `after` is no cursor. */
+  /**
+   * Returns a page of the jobs in a state. Finished and cancelled ones come with the latest expiry first. Error
+   * `invalid-argument`: `after` is no cursor.
+   */
   list({ queue: name, state, limit, after, dataBytesMax }: ListJobsRequest, nowMs: number): ListJobsResponse {
     const { index, jobs } = this.#state
     const queue = this.#state.queueNamed(name)

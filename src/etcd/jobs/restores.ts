@@ -50,7 +50,7 @@ export function growthOfEntry(entry: RestoredEntry): number {
   return entryOverheadBytes + encodeRestoredEntry(entry).length
 }
 
-/** A beginning replaces only the queue whose number it names, so a late one cannot remove another. */
+/** Checks the first step of a restore. It replaces only the queue whose number it names, so a late one cannot remove another. */
 export function checkRestore(
   state: JobState,
   { queue: name, source, begin }: RestoreCommand,
@@ -68,7 +68,9 @@ export function checkRestore(
     : refusal('conflict', `the queue ${name} has ${count} workers; stop them first`)
 }
 
-/** Does nothing if the queue is not at the position of the step, so a repeated or late one is harmless. */
+/**
+ * Applies a step of a restore. It does nothing unless the queue is at the step's position, so a repeated or late one is harmless.
+ */
 export function* restoreQueue(state: JobState, step: RestoreCommand): Steps<void> {
   if (step.begin !== undefined && state.queueNamed(step.queue)?.restore?.source !== step.source)
     begin(state, step)
@@ -116,7 +118,7 @@ function begin(state: JobState, { queue: name, source, begin: given }: RestoreCo
   }
 }
 
-/** Returns 0 for what is outside the reserved range. */
+/** Returns the new number for one from the backup, or 0 if that is outside the reserved range. */
 function numberOf({ numberBase, numberCount }: RestoreProgress, given: number): number {
   return given > 0 && given <= numberCount ? numberBase + given : 0
 }
@@ -174,7 +176,7 @@ function restoreJob(
   changeJob(state, state.jobs.create(job), () => undefined)
 }
 
-/** Returns 0 unless the parent is there and has this child. */
+/** Returns the number of a job's parent, or 0 unless that is restored and has this child. */
 function parentOf(state: JobState, queue: Queue, { number, parent, parentStep, parentSlot }: JobRow): number {
   const job = parent < number ? state.jobNumbered(queue, parent) : undefined
   const isChild = job !== undefined && childAt(state, job, parentSlot)?.number === number

@@ -11,9 +11,9 @@ export interface JobTable {
   delete(key: Uint8Array, old: Uint8Array): void
 }
 
-/** Rows before the parts have places in the index, so a start reads them. */
+/** The first byte of a row's key. A start reads all kinds before `part`, to rebuild the index. */
 export const rowKinds = { head: 0, queue: 1, worker: 2, line: 3, schedule: 4, job: 5, part: 6 } as const
-/** The parts of a job. `positions` is that of a queue. */
+/** The further rows that belong to a job. Only `positions` belongs to a queue. */
 export const parts = { data: 0, notes: 1, next: 2, step: 3, child: 4, positions: 5 } as const
 
 const rowKeySize = 7

@@ -9,7 +9,7 @@ import { listOf, neverMs, ofQueue } from './places.ts'
 import { nextStartMs, recentStarts, withStart } from './rates.ts'
 import type { Job, JobState, JobWorker, Line, Queue } from './state.ts'
 
-/** A job runs alone this often before it is blamed for the end of its workers. */
+/** A job has its worker to itself for this many runs before its interruptions make it a dead letter. */
 const runsAlone = 2
 /** A backoff gets up to a quarter more, so that jobs which have failed together do not return together. */
 const jitter = { min: 1, max: 1.25 } as const
@@ -63,7 +63,10 @@ function rulesOf({ retries }: JobWorker): RetryRules {
   return present(retries, 'a worker has rules for retries')
 }
 
-/** Hands out one job, and returns 0. Otherwise it returns when one can start without another command. */
+/**
+ * Hands out one job if it can, and then returns 0. Otherwise it returns the time at which the rate limit allows the next start,
+ * or `neverMs` if that needs another command.
+ */
 export function startNext(state: JobState, queue: Queue): number {
   if (queue.isPaused || (queue.concurrency !== 0 && queue.runCount >= queue.concurrency)) return neverMs
   const free = state.index.first(listOf(queue.number, ofQueue.freeWorkers))
@@ -118,7 +121,7 @@ export function endRun(state: JobState, job: Job, change?: () => void): void {
   tidyJob(state, job)
 }
 
-/** The job returns to its place, without using up an attempt. */
+/** Ends a run, and returns its job to its old place without using up an attempt. */
 export function releaseRun(state: JobState, job: Job): void {
   endRun(state, job, () => {
     job.state = jobState.waiting
@@ -126,7 +129,10 @@ export function releaseRun(state: JobState, job: Job): void {
   })
 }
 
-/** A cancelled job whose handler has resolved has finished all the same, unless its id or its parent has gone on without it. */
+/**
+ * Finishes a job, even a cancelled one, because its handler has done the work. A parent has then been told of the cancellation
+ * already, and keeps that outcome.
+ */
 export function finishJob(state: JobState, job: Job, result: string | undefined): void {
   if (job.state === jobState.finished) return
   if (job.state === jobState.cancelled) job.parent = 0
@@ -134,7 +140,7 @@ export function finishJob(state: JobState, job: Job, result: string | undefined)
   conclude(state, job, jobState.finished)
 }
 
-/** Returns the state of the job afterwards. */
+/** Ends a run that has failed, with a retry or a dead letter. Returns the state of the job afterwards. */
 export function failRun(state: JobState, job: Job, failure: FailRun): number {
   const rules = rulesOf(state.workers.get(job.worker))
   const dueMs = timeAfter(state, failure.delayMs ?? retryDelayMs(job, rules))
@@ -152,7 +158,7 @@ export function failRun(state: JobState, job: Job, failure: FailRun): number {
   return job.isRemoved && job.state === jobState.dead ? jobState.cancelled : job.state
 }
 
-/** The wait doubles with each failure. Its jitter comes from the lock, which all replicas know. */
+/** Returns the wait before a retry, which doubles with each failure. Its jitter comes from the lock, which all replicas know. */
 function retryDelayMs(job: Job, rules: RetryRules): number {
   const firstMs = job.backoffMs ?? rules.backoffMs
   const maxMs = job.backoffMsMax ?? Math.max(rules.backoffMsMax, job.backoffMs ?? 0)

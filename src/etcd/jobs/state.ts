@@ -190,7 +190,7 @@ export class JobState {
     return this.touch(queue.number)
   }
 
-  /** Also returns a job whose status has expired. */
+  /** Returns the job with this id, even if its status has expired. */
   jobWithId(queue: Queue | undefined, id: string): Job | undefined {
     return (
       queue && this.jobs.lookUp(listOf(queue.number, ofQueue.ids), this.#hash(id), (job) => job.id === id)
@@ -238,7 +238,7 @@ export function isOver({ state }: Pick<JobRow, 'state'>): boolean {
   return state >= jobState.finished
 }
 
-/** An expired status counts as missing, also before a command has removed it. */
+/** Returns the job unless its status has expired. Such a job counts as missing even before a command has removed it. */
 export function unlessExpired(job: Job | undefined, nowMs: number): Job | undefined {
   const isKept = job === undefined || !isOver(job) || job.state === jobState.dead || job.hasNext
   return isKept || job.timeMs + job.keepMs > nowMs ? job : undefined

@@ -54,7 +54,10 @@ export function stepsOfJob({ rows }: JobState, job: Job): JobStep[] {
   return steps
 }
 
-/** Returns the steps for a run. What has happened since its start is for the next one, whenever the worker gets this. */
+/**
+ * Returns the steps for a run. What has happened since its start counts as not done, so the run sees the same steps however late
+ * its worker gets them.
+ */
 export function stepsOfRun(state: JobState, job: Job): JobStep[] {
   return stepsOfJob(state, job).map((step) => (step.rankMs > job.startMs ? { ...step, isDone: false } : step))
 }
@@ -63,7 +66,7 @@ export function childAt({ rows }: JobState, parent: Job, slot: number): JobChild
   return rows.read(childKey(parent.number, slot), decodeChildRow)?.child
 }
 
-/** The `timeMs` of a wait that is not done is its end, or 0 if it has none. */
+/** Whether a step is done, or its wait has ended by `nowMs`. The `timeMs` of an open wait is its end, or 0 if it has none. */
 function isDoneBy({ isDone, timeMs }: JobStep, nowMs: number): boolean {
   return isDone || (timeMs !== 0 && timeMs <= nowMs)
 }
@@ -92,7 +95,7 @@ export function checkSteps(
   return undefined
 }
 
-/** The caller saves the job. */
+/** Writes a step, and returns it with all its fields. The caller saves the job. */
 export function putStep(
   state: JobState,
   job: Job,
@@ -117,7 +120,7 @@ export function putStep(
   return whole
 }
 
-/** A job that has come further gets all its attempts again, so that a long one does not die of rare failures. */
+/** Records the outcome of a step. The job then gets all its attempts again, so that a long one does not die of rare failures. */
 export function recordStep(state: JobState, job: Job, { name, value, isFailed }: RecordStep): void {
   putStep(state, job, { name, kind: stepKind.value, value, isFailed, ...doneNow(state, job, 'in its run') })
   job.forgivenFailures = job.failures
@@ -196,7 +199,7 @@ export function checkChildren(state: JobState, parent: Job, given: AddChildren):
   return undefined
 }
 
-/** Adds the next children of a step. They need no ids of their own choice, so no job can become its own descendant. */
+/** Adds the next children of a step. Each is a new job, even if its id is in use, so no job can become its own descendant. */
 export function addChildren(state: JobState, parent: Job, given: AddChildren): void {
   const { name, total, first, jobs } = given
   const old = stepRowOf(state, parent, name)
@@ -250,7 +253,10 @@ export function retryJob(state: JobState, job: Job): void {
   })
 }
 
-/** A parent that has seen the failure and gone on must see it again in each later run. */
+/**
+ * Whether the parent should get the new outcome of a retried child. A parent that has seen the failure and gone on must see it
+ * again in each later run.
+ */
 function isAwaited(state: JobState, child: Job): boolean {
   const parent = child.parent === 0 ? undefined : state.jobs.find(child.parent)
   if (parent === undefined || parent.isRemoved) return false

@@ -83,7 +83,10 @@ export class TupleSet {
       yield at
   }
 
-  /** Returns the number of places of a list before (rank, member). It passes one leaf for about a hundred. */
+  /**
+   * Returns the number of places of a list before (rank, member). Its time is linear in the leaves that it passes, each of which
+   * has about a hundred places.
+   */
   count(list: number, rank: number = Number.POSITIVE_INFINITY, member = 0): number {
     this.#seek(list, rank, member)
     const endLeaf = this.#leaf

@@ -187,7 +187,7 @@ function size(name: string, bytes: number, bytesMax: number): void {
     throw new QuorateError('request-too-large', `${name} has ${bytes} bytes, and ${bytesMax} is the limit`)
 }
 
-/** The empty text stands for no value. */
+/** Checks that a value is JSON within its limit. The empty text stands for no value. */
 function json(name: string, value: string, bytesMax: number): void {
   if (value === '') return
   if (3 * value.length > bytesMax) size(name, utf8Encode(value).length, bytesMax)
