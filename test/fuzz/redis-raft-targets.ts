@@ -57,6 +57,7 @@ function callTargets(): FuzzTarget[] {
     name: 'app',
     link: { id: 9, remote: 'host:1' },
     login: { accessCount: 5 },
+    server: { firstConsistent: 0 },
     status: { isNoTouch: true },
     isInternal: false,
     isNoLoop: true,
@@ -71,7 +72,6 @@ function callTargets(): FuzzTarget[] {
     form: 'structured',
     isResumed: true,
     slotEnd: 0,
-    hasDatabaseZero: true,
     lateSinceMs: undefined,
   } as const
   const head = { group: 1, node: 2n, run: 7, term: 3, number: 4 }

@@ -197,7 +197,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     fence,
     isLoading,
     hasUnreplicatedWrites,
-    problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems, ...clock.problems],
+    problems: () => (isRetired ? [] : [antiEntropy, paxos, placer, clock].flatMap((part) => part.problems)),
     warnings: () => inexactUses.warnings,
     handle: (bytes) => {
       const [, kind] = bytes

@@ -96,7 +96,7 @@ export class ClusterChannels implements SharedChannels {
       },
       skipped: () => {
         server.dropConsistentSubscribers()
-        server.tracking.changed(undefined, true)
+        server.tracking.changed(undefined)
       },
       notice: ({ kind, strings }) => this.#apply(kind, strings),
     })
@@ -220,8 +220,8 @@ export class ClusterChannels implements SharedChannels {
     // The leader has told its own clients when it ran the commands.
     if (isOwn || !hasReplica) return
     if (kind === noticeKinds.writerBegins)
-      server.tracking.writer = { id: Number(first), isConsistent: true, removed: [] }
-    else if (kind === noticeKinds.writerEnds) server.tracking.endWriter(strings, true)
+      server.tracking.writer = { id: Number(first), mode: 'consistent', removed: [] }
+    else if (kind === noticeKinds.writerEnds) server.tracking.endWriter(strings)
     else if (kind === noticeKinds.scriptReads) server.tracking.scriptHasRead(Number(first), strings.slice(1))
   }
 

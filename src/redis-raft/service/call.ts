@@ -6,8 +6,6 @@ import type { RedisMachine } from '../log/index.ts'
 export interface Call extends PipelineCall {
   /** The user as whom the client was logged in when the call arrived. */
   readonly user: string | undefined
-  /** True if the client's node knows that database 0 is consistent. */
-  readonly hasDatabaseZero: boolean
   /** True if the call may block and has waited before. Its client may then have left long after it sent the request. */
   readonly isResumed: boolean
   /** The end of the shard's slots, as the node of the client knows it. 0 for the unsharded databases. */

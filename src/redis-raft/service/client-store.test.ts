@@ -13,7 +13,6 @@ test('after a stall, a blocking pop does not run if the end of its connection is
         client.hasLeft = true
       },
     },
-    isConsistent: () => true,
     leadership: () => assert.fail('the pop looks for the leader'),
   }
   outagesOf((routes as unknown as Routes).time).ticked(-1_000, 100)

@@ -98,6 +98,11 @@ export class ConsistentRedis implements ConsistentDatabases {
     return !this.exists && !this.#options.isDataMember
   }
 
+  /** The lowest number among these databases. */
+  get firstDatabase(): number {
+    return this.#options.server.state.firstConsistent
+  }
+
   /** Descriptions of failures, for operators. */
   get problems(): readonly string[] {
     const { failure } = this.routes
@@ -116,10 +121,6 @@ export class ConsistentRedis implements ConsistentDatabases {
       this.#opening = undefined
     })
     return this.#opening
-  }
-
-  isConsistent(databaseNumber: number): boolean {
-    return this.routes.isConsistent(databaseNumber)
   }
 
   storeFor(client: Client): ConsistentStore {

@@ -413,17 +413,17 @@ test('the leader forgets the WAIT of a client that has gone', async (t) => {
   assert.ok(polls.mock.callCount() < 20, `${polls.mock.callCount()}`)
 })
 
-test('a leader runs no call of a node that has learnt of the conversion before it', async (t) => {
+test('a leader runs no call of a node that has learnt of the conversion before it', async () => {
   const cluster = new WiredCluster(2, ['--redis-mode=always-writable'])
   await cluster.startAll()
   for (const node of cluster.nodes) await cluster.run(node, 'select 1', 'exists a')
-  const all = cluster.nodes.map(({ wired }) => present(wired?.redis, 'it serves').consistent)
+  const all = cluster.nodes.map(({ wired }) => present(wired?.served?.redis, 'it serves'))
   const follower = present(
-    all.find((one) => one.routes.leadership() === undefined),
+    all.find(({ databases }) => databases.consistent.routes.leadership() === undefined),
     'one follows',
   )
-  t.mock.method(follower.routes, 'isConsistent', () => true)
-  const replies = follower.run(
+  follower.servers.numbered.convert()
+  const replies = follower.databases.consistent.run(
     0,
     [
       ['SELECT', '1'],

@@ -22,7 +22,6 @@ export interface ForwardedCallsOptions {
    */
   readonly fences: Map<number, number>
   isReachable(node: NodeId): boolean
-  hasDatabaseZero(): boolean
 }
 
 /** The process of a node that forwards calls. */
@@ -186,7 +185,7 @@ export class ForwardedCalls {
   #mayBegin({ run }: Origin, { sequence, call }: NumberedCall<ReceivedCall>): boolean {
     // The origin may know before this node that database 0 was converted to a consistent one. Until this node knows it too, it
     // would refuse a SELECT, and FLUSHALL would spare database 0.
-    const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
+    const isEarly = call.hasDatabaseZero && this.#options.server.state.firstConsistent > 0
     // The leader checks the commands of transactions and scripts, so its permissions must not be older than the origin's.
     const isAhead = call.accessCount > this.#options.server.loginOf(undefined).accessCount
     return !isEarly && !isAhead && sequence > (this.#options.fences.get(run) ?? 0)

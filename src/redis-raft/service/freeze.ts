@@ -45,14 +45,8 @@ export async function freezeImage(
   options: { readonly budget?: NodeBudget | undefined; readonly time: Time; readonly random: () => number },
 ): Promise<Frozen> {
   const unseen = (): void => undefined
-  const server = { tracking: { changed: unseen } }
-  const copy = new Replica({
-    ...options,
-    server,
-    changed: unseen,
-    usedAsFollower: unseen,
-    hasDatabaseZero: () => true,
-  })
+  const server = { tracking: { changed: unseen }, state: { firstConsistent: 0 } }
+  const copy = new Replica({ ...options, server, changed: unseen, usedAsFollower: unseen })
   for await (const chunk of image) {
     if (options.budget?.shortage('redis')?.resource === 'memory')
       throw new QuorateError('overloaded', 'this node has no replica of the data, and no memory for a copy')

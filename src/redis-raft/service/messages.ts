@@ -71,6 +71,8 @@ export interface ReceivedCall extends Omit<Call, 'client'> {
   readonly version: 2 | 3
   /** See `Login.accessCount`. */
   readonly accessCount: number
+  /** True if the client's node knows that database 0 is consistent. */
+  readonly hasDatabaseZero: boolean
   readonly isInternal: boolean
   readonly isNoLoop: boolean
   readonly isNoTouch: boolean
@@ -255,7 +257,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
     call.form === 'structured',
     client.isNoLoop,
     client.tracksScripts,
-    call.hasDatabaseZero,
+    client.server.firstConsistent === 0,
     call.isResumed,
     client.status.isNoTouch,
   ]

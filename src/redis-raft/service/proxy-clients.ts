@@ -85,29 +85,8 @@ export class ProxyClients {
 
 /** Returns a received call as the call of its proxy. */
 export function callOf({ client }: ProxyClient, received: ReceivedCall): Call {
-  const {
-    databaseNumber,
-    batches,
-    form,
-    watchCount,
-    user,
-    hasDatabaseZero,
-    isResumed,
-    slotEnd,
-    lateSinceMs,
-  } = received
-  return {
-    client,
-    databaseNumber,
-    batches,
-    form,
-    watchCount,
-    user,
-    hasDatabaseZero,
-    isResumed,
-    slotEnd,
-    lateSinceMs,
-  }
+  const { databaseNumber, batches, form, watchCount, user, isResumed, slotEnd, lateSinceMs } = received
+  return { client, databaseNumber, batches, form, watchCount, user, isResumed, slotEnd, lateSinceMs }
 }
 
 function isWatching(proxy: ProxyClient | undefined): boolean {

@@ -45,8 +45,6 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly catalog: Pick<Catalog, 'get' | 'update'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
-  /** Whether database 0 is consistent too. */
-  hasDatabaseZero(): boolean
   /** Creates the group if it does not exist. Errors: those of `Catalog.update`. */
   open(): Promise<void>
   readonly budget?: NodeBudget | undefined
@@ -190,10 +188,6 @@ export class RedisGroup implements Routes {
   get location(): Target {
     const { directory, number } = this.#options
     return (this.#events.isLocal ? this.group : undefined) ?? directory.locate(number)
-  }
-
-  isConsistent(databaseNumber: number): boolean {
-    return databaseNumber !== 0 || this.#options.hasDatabaseZero()
   }
 
   /** Returns whether this node hears the events of the log. Without a replica, it does so only for a while after this call. */

@@ -13,8 +13,7 @@ test('a command that needs too much memory gives up, unless it has begun to writ
     random: () => 0.5,
     changed: nothing,
     usedAsFollower: nothing,
-    server: { tracking: { changed: nothing } },
-    hasDatabaseZero: () => true,
+    server: { tracking: { changed: nothing }, state: { firstConsistent: 0 } },
     budget: { ...unlimitedBudget, watchWork: () => ({ isTooLarge: () => isTooLarge, end: nothing }) },
   })
   replica.begin(1_000, true)

@@ -59,7 +59,7 @@ export class ShardChannels {
       termBegan: (term) => {
         appliedTerm = term
       },
-      skipped: () => server.tracking.changed(undefined, true),
+      skipped: () => server.tracking.changed(undefined),
       notice: ({ kind, strings: [channel = '', text = ''] }) => {
         if (shard.group?.leader !== self || shard.group.term !== appliedTerm) return
         if (kind === noticeKinds.message || kind === noticeKinds.shardMessage)

@@ -35,7 +35,7 @@ import { ShardedStore, type ShardRoutes } from './sharded-store.ts'
 import { encodeShards, slotsEntryName, storedShards } from './slots-entry.ts'
 
 interface ShardedRedisOptions
-  extends Omit<RedisGroupOptions, 'number' | 'open' | 'hasDatabaseZero' | 'shard' | 'nodes' | 'rpc'>,
+  extends Omit<RedisGroupOptions, 'number' | 'open' | 'shard' | 'nodes' | 'rpc'>,
     Pick<Cluster, 'nodes' | 'rpc' | 'gossip' | 'replicas' | 'splits'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
@@ -90,6 +90,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     }
     server.admin.measure('consistent', this.#measured)
     server.attach(this)
+    server.convert()
     server.open(emptyBackend((message) => this.#channels.broadcast(message)))
     replicas.host(this.#kind())
     this.#stopListening = [
@@ -130,10 +131,6 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
       this.#opening = undefined
     })
     return this.#opening
-  }
-
-  isConsistent(): boolean {
-    return true
   }
 
   storeFor(client: Client): ConsistentStore {
@@ -213,7 +210,6 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     const shard = new RedisGroup({
       ...this.#options,
       number,
-      hasDatabaseZero: () => true,
       open: async () => undefined,
       shard: {
         counts: this.#measured.counts,

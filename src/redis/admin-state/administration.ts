@@ -13,6 +13,8 @@ import {
 import { Monitors } from './monitors.ts'
 import { Pause } from './pause.ts'
 
+export type ModeName = 'consistent' | 'alwaysWritable'
+
 export interface AdministrationOptions {
   readonly time: Time
   /** The node's memory budget. Without one, the data has no limit but `maxmemory`. */
@@ -73,18 +75,13 @@ export class Administration {
   readonly cluster: AdminCluster
   readonly settings: Settings
   /** Called for each key that expiry or eviction has changed on this node. */
-  removed: (
-    mode: keyof Administration['limits'],
-    database: number,
-    key: string,
-    why: Removal,
-    fields?: RemovedFields,
-  ) => void = () => undefined
+  removed: (mode: ModeName, database: number, key: string, why: Removal, fields?: RemovedFields) => void =
+    () => undefined
   readonly activity: Activity
   readonly pause: Pause
   readonly monitors: Monitors
   /** The memory limit of each replication mode. Undefined while this node has no data of that mode. */
-  readonly limits: Record<'consistent' | 'alwaysWritable', MemoryLimit | undefined> = {
+  readonly limits: Record<ModeName, MemoryLimit | undefined> = {
     consistent: undefined,
     alwaysWritable: undefined,
   }
@@ -112,7 +109,7 @@ export class Administration {
   }
 
   /** Limits and measures the data of a replication mode from now on. */
-  measure(mode: keyof Administration['limits'], data: MeasuredData): void {
+  measure(mode: ModeName, data: MeasuredData): void {
     const { budget = unlimitedBudget, time } = this.options
     data.removed = (database, key, why, fields) => this.removed(mode, database, key, why, fields)
     this.limits[mode] = new MemoryLimit(data, this.settings, budget, time)

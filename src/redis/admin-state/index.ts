@@ -10,7 +10,7 @@
  */
 export type { Activity, NewDenial } from './activity.ts'
 export { CatalogCluster, type Strings, settingsName, unfinishedSettingsName } from './admin-cluster.ts'
-export { Administration, type AdministrationOptions, makerOf } from './administration.ts'
+export { Administration, type AdministrationOptions, type ModeName, makerOf } from './administration.ts'
 export {
   type DatabaseSize,
   emptyDataBytes,

@@ -49,7 +49,7 @@ async function areReads(client: Client, requests: readonly Request[]): Promise<b
     if (command.name === 'FCALL') {
       const [isRead] = await afterLibraries(client, () => [Number(scripts.isReadOnlyFunction(name))])
       if (isRead !== 1) return false
-    } else if (command.name === 'EVALSHA' && client.isConsistent) {
+    } else if (command.name === 'EVALSHA' && client.mode.hasLeader) {
       const [source] = (await consistent?.run?.(systemDatabase, [sourceRequest(name)])) ?? []
       if (typeof source !== 'string' || !noWrites.test(source)) return false
     } else return false

@@ -2,10 +2,10 @@
  * redis/server: serves Redis clients, from the connection to the execution of a command.
  *
  * The path of a request: `ClientConnection` parses it into a `Request`. `Session` checks permissions, and queues it if a
- * transaction is open. In the end, `dispatch` runs it on the databases of an `Engine`. The way between depends on the replication
- * mode.
+ * transaction is open. In the end, `dispatch` runs it on the databases of an `Engine`. The way between depends on the `Mode` of
+ * the database, which gives the session a `Route`.
  *
- * Always-writable: the session checks the memory and calls `Store.execute`. Each store forwards the batch or passes it on, and
+ * Always-writable: the route checks the memory and calls `Store.execute`. Each store forwards the batch or passes it on, and
  * the last one is the executor. The connection sends the reply when `Storage` reports it durable.
  *
  * Consistent: the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a `PipelineRun`
@@ -29,9 +29,9 @@
  * The parts, of which each imports only those before it: `requests/` (a request, and the store that runs it), `access/`,
  * `clients/` (their state, and what waits or is pushed), `handlers/` (the commands that are not in `redis/commands`).
  *
- * Files in reading order: `server`, `connection`, `session` with `client-pause` and `lease-checks`, `dispatch`, `watched-keys`.
- * Always-writable: `executor`. Consistent: `pipeline`, `pipeline-run`. The web console: `visit`.
- * Sentinel: `sentinel-port`, `empty-backend`.
+ * Files in reading order: `server`, `connection`, `session` with `client-pause` and `pipeline`, `dispatch`, `watched-keys`.
+ * Consistent: `consistent-mode`, `pipeline-run`. Always-writable: `always-writable-mode`, `executor`, `always-writable-upkeep`.
+ * The web console: `visit`. Sentinel: `sentinel-port`, `empty-backend`.
  */
 
 export type { RedisAccess } from './access/index.ts'
@@ -54,7 +54,6 @@ export {
 export { emptyBackend } from './empty-backend.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export { inAttempts, replyBeforeTurn, runsInAttempts, waitMsMax, withScriptSource } from './handlers/index.ts'
-export { Pipeline } from './pipeline.ts'
 export { type PipelineCall, PipelineRun } from './pipeline-run.ts'
 export {
   type Backend,

@@ -1,5 +1,4 @@
 import { afterSteps, isSteps, present, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { MemoryLimit } from '../admin-state/index.ts'
 import { isLong, type Reply, type ReplyWriter } from '../codec/index.ts'
 import {
   Call,
@@ -163,7 +162,8 @@ export class PipelineRun {
   }
 
   #makeRoomAndStart(batch: Batch): Work {
-    return afterSteps<void, Replies>(this.#evictionBefore(batch)?.evict(), () => this.#start(batch, false))
+    const limit = this.#call.client.evictionBefore(batch.requests)
+    return afterSteps<void, Replies>(limit?.evict(), () => this.#start(batch, false))
   }
 
   /**
@@ -186,14 +186,6 @@ export class PipelineRun {
     const { watchCount } = this.#pipeline
     if (watchCount === 0) watched.clear()
     return watchCount === watched.requestCount
-  }
-
-  #evictionBefore({ requests }: Batch): MemoryLimit | undefined {
-    for (const request of requests) {
-      const limit = this.#call.client.evictionBefore(request)
-      if (limit !== undefined) return limit
-    }
-    return undefined
   }
 
   #shortageFor({ requests, isTransaction }: Batch): Reply | undefined {

@@ -6,7 +6,6 @@ import {
   type Network,
   type NodeBudget,
   silentLogger,
-  type Timer,
   unlimitedBudget,
 } from '../../base/io/index.ts'
 import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
@@ -17,12 +16,15 @@ import { isTooMuchWritten, redisVersions } from '../commands/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import { type MemoryUse, Scripts } from '../scripting/index.ts'
 import { Login, type RedisAccess } from './access/index.ts'
+import { alwaysWritableMode, ReplicaRoute } from './always-writable-mode.ts'
+import { Upkeep } from './always-writable-upkeep.ts'
 import {
   Blocking,
   Client,
   type ConsistentDatabases,
   closeForbiddenListeners,
   type Engine,
+  modeAt,
   Publisher,
   type ServerState,
   type SharedChannels,
@@ -31,10 +33,10 @@ import {
   type Waits,
 } from './clients/index.ts'
 import { ClientConnection } from './connection.ts'
+import { consistentMode } from './consistent-mode.ts'
 import { emptyBackend } from './empty-backend.ts'
 import { Executor, type StoreFactory } from './executor.ts'
 import { endMovedSubscriptions, respondToNode, restoreScriptOrigin, systemKeysOn } from './handlers/index.ts'
-import { DelayedWakeUp } from './lease-checks.ts'
 import {
   type Backend,
   Channels,
@@ -92,9 +94,9 @@ export interface ForwardedRequests {
 const heldBytesMaxDefault = 256 * 1024 * 1024
 /** How long `keyCount` counts at once. A longer count is finished in later turns. */
 const countMsMax = 5
-const expiryMs = 100
 const stepsPerClockRead = 64
 const nothing = (): void => undefined
+const noStores: StoreFactory = (executor) => executor
 const noTargets: TargetRule = async () => ({ problem: 'this server connects to no other' })
 const unmeasured: MemoryUse = { usedBytes: 0, freeHeapBytes: Number.POSITIVE_INFINITY }
 const noMemory = { usedBytes: 0, residentBytes: 0 }
@@ -111,15 +113,12 @@ export class RedisServer {
   readonly #listener: ClientListener<ClientConnection>
   /** The state that all clients share. It exists before `open`, because this node may lead for other nodes' clients by then. */
   readonly #server: { -readonly [Name in keyof ServerState]: ServerState[Name] }
-  /** The always-writable database and its stores. Undefined until `open`. */
-  #data:
-    | { readonly server: ServerState; readonly storage: Storage; readonly storeFor: StoreFactory }
-    | undefined
+  /** The storage of the always-writable database. Undefined until `open`. */
+  #storage: Storage | undefined
   #shared: SharedChannels | undefined
   /** The publisher of each mode. The consistent one belongs to the last term in which this node was the leader. */
   readonly #publishers: { alwaysWritable?: Publisher; consistent?: Publisher } = {}
-  #expiryTimer: Timer | undefined
-  #isStopped = false
+  readonly #upkeep: Upkeep
   readonly #budget: NodeBudget
   readonly #turns: Turns
   readonly #keys: KeyCount
@@ -127,7 +126,6 @@ export class RedisServer {
   readonly #waits: Waits = new Map()
   #lastId = 0
   #port = 0
-  #isEvicting = false
 
   constructor(options: RedisServerOptions) {
     this.#options = options
@@ -148,20 +146,19 @@ export class RedisServer {
       close: (client) => client.close(),
     })
     this.#turns = new Turns(time, () => this.#beginSteps())
-    this.admin = new Administration(options, this.counts, (request) => {
-      const server = this.#data?.server
-      return server === undefined ? [] : this.#turns.run(() => respondToNode(server, request))
-    })
-    this.admin.settings.onChange(() => void this.#evictInBackground())
+    this.admin = new Administration(options, this.counts, (request) =>
+      this.#storage === undefined ? [] : this.#turns.run(() => respondToNode(this.#server, request)),
+    )
+    this.admin.settings.onChange(() => void this.#upkeep.evict())
     const keyCountMax = (): number => this.admin.settings.current.trackingKeysMax
     this.tracking = new Tracking({
       budget: this.#budget,
       turns: this.#turns,
       keyCountMax,
-      begun: () => this.#expireSoon(),
+      begun: () => this.#upkeep.expireSoon(),
     })
     this.admin.settings.onChange(() => {
-      this.#expireSoon()
+      this.#upkeep.expireSoon()
       if (this.tracking.table.keyCount > 0) void this.#turns.run(() => this.tracking.evict())
     })
     this.#stopListening = options.access?.onChange?.(() => {
@@ -188,14 +185,16 @@ export class RedisServer {
       log: () => undefined,
     })
     this.#server = this.#sharedState()
+    this.#upkeep = new Upkeep(this.#server)
   }
 
   #sharedState(): ServerState {
     const { time, network, targetRule = noTargets, memory = () => noMemory } = this.#options
     return {
-      local: this.#localEngine(emptyBackend()),
+      ...this.#partsOn(emptyBackend(), noStores),
       isTooMuch: (bytes) => this.#isTooMuch(bytes),
       consistent: undefined,
+      firstConsistent: 1,
       sentinel: this.#options.sentinel,
       followed: () => this.#options.followed?.(),
       turns: this.#turns,
@@ -232,9 +231,7 @@ export class RedisServer {
 
   #version(): string {
     // The Sentinel port reports the version of the consistent databases, because it sends clients to their leader.
-    const isConsistent =
-      this.#options.sentinel !== undefined || this.#server.consistent?.isConsistent(0) === true
-    return isConsistent ? redisVersions.consistent : redisVersions.alwaysWritable
+    return redisVersions[this.#options.sentinel === undefined ? modeAt(this.#server, 0).name : 'consistent']
   }
 
   /** The current number of keys, or the previous one if the count takes long. */
@@ -250,7 +247,7 @@ export class RedisServer {
   }
 
   *#countKeys(): Steps<number> {
-    const count = yield* stepsOf(this.#data?.server.local.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
+    const count = yield* stepsOf(this.#server.local.databaseOf(0).start(new Request(['DBSIZE'])))
     return typeof count === 'number' ? count : 0
   }
 
@@ -258,7 +255,7 @@ export class RedisServer {
    * Called when work with steps begins: opens a storage transaction, and tells the budget. Returns the function that ends both.
    */
   #beginSteps(): () => void {
-    const release = this.#data?.storage.hold() ?? nothing
+    const release = this.#storage?.hold() ?? nothing
     const watch = this.#budget.watchWork?.()
     return () => {
       release()
@@ -266,38 +263,14 @@ export class RedisServer {
     }
   }
 
-  /** Brings the always-writable database below a lowered limit. The leader does that for the consistent ones. */
-  async #evictInBackground(): Promise<void> {
-    const limit = this.admin.limits.alwaysWritable
-    if (limit === undefined || this.#isEvicting) return
-    this.#isEvicting = true
-    for (let before = -1; limit.evictedCount > before;) {
-      before = limit.evictedCount
-      await this.#options.time.yieldTurn()
-      const { storage } = this.#data ?? {}
-      if (storage?.isDurable === false) await new Promise<void>((resolve) => storage.whenDurable(resolve))
-      if (limit.isDue()) await this.#turns.run(() => limit.evict())
-    }
-    this.#isEvicting = false
-  }
-
-  /**
-   * Runs the expiry of the always-writable database on a timer while clients wait to hear of expired keys. Otherwise only
-   * requests drive that expiry, and such clients may send none.
-   */
-  #expireSoon(): void {
-    const isAwaited = this.#publishers.alwaysWritable?.classes.has('x') || this.tracking.table.readerCount > 0
-    if (!isAwaited || this.#isStopped) return
-    this.#expiryTimer ??= this.#options.time.startTimer(expiryMs, () => {
-      this.#expiryTimer = undefined
-      void this.#turns.run(() => this.#data?.server.local.databaseOf(0).atOnce(nothing))
-      this.#expireSoon()
-    })
-  }
-
   /** Serves these databases too. Call it before `open`. */
   attach(consistent: ConsistentDatabases): void {
     this.#server.consistent = consistent
+  }
+
+  /** Serves database 0 from the attached databases too, from now on. */
+  convert(): void {
+    this.#server.firstConsistent = 0
   }
 
   /** Counts and orders subscriptions across nodes. Call it before `open`, and before the consistent databases start. */
@@ -306,39 +279,26 @@ export class RedisServer {
   }
 
   /** Serves this data from now on. Until then, clients get `LOADING`. */
-  open(backend: Backend, storeFor: StoreFactory = (executor) => executor): void {
+  open(backend: Backend, storeFor: StoreFactory = noStores): void {
     const { storage } = backend
-    const server = this.#server
-    server.local = this.#localEngine(backend)
-    const { blocking, publisher } = server.local
-    this.#publishers.alwaysWritable = publisher
-    this.#expireSoon()
+    const { local } = Object.assign(this.#server, this.#partsOn(backend, storeFor))
+    this.#publishers.alwaysWritable = local.publisher
     storage.followStalls(() => {
       for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
-    const wake = (key: string | undefined): void => {
-      const wasDue = blocking.isDue
-      blocking.changed(0, key)
-      // The blocked clients are served here, because replication changes keys too, and no executor runs then.
-      if (blocking.isDue && !wasDue)
-        void Promise.resolve().then(() =>
-          blocking.isDue ? this.#turns.run(() => blocking.serve()) : undefined,
-        )
-    }
-    const wakeUp = new DelayedWakeUp(this.#options.access?.lease, this.#options.time, () => wake(undefined))
-    storage.followKeys((key) => {
-      this.tracking.changed(key, false)
-      if (blocking.awaits(0, key) && !wakeUp.delays()) wake(key)
-    })
-    this.#data = { server, storage, storeFor }
+    this.#upkeep.start(storage, this.#options.access?.lease)
+    this.#storage = storage
   }
 
-  #localEngine({ database, storage, peers }: Backend): Engine {
-    return this.engineOn({
-      databaseOf: () => this.tracking.noticingFlushes(database),
-      watch: () => storage.watch(),
-      peers,
-    })
+  #partsOn(
+    { database, storage, peers }: Backend,
+    storeFor: StoreFactory,
+  ): Pick<ServerState, 'local' | 'modes'> {
+    const databaseOf = (): Database => this.tracking.noticingFlushes(database)
+    const local = this.engineOn({ databaseOf, watch: () => storage.watch(), peers })
+    const consistent = consistentMode(() => this.#shared?.hasReplica === true)
+    const alwaysWritable = alwaysWritableMode(local, storage, storeFor, this.admin)
+    return { local, modes: { consistent, alwaysWritable } }
   }
 
   /**
@@ -399,19 +359,17 @@ export class RedisServer {
 
   /** Opens a further session for a client. It has an id of its own, because the leader keeps watches by client id. */
   #openSideSession({ link: { remote }, login, databaseNumber, name }: Client): SideSession {
-    const { storeFor } = present(this.#data, 'the data is open')
     const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), remote, login)
     client.databaseNumber = databaseNumber
     client.name = name
     client.isSideSession = true
-    return new Session(client, storeFor(new Executor(client)))
+    return new Session(client)
   }
 
   /** Opens a session for the web console, which has authenticated `user`. The data must be open. */
   visit(user: string | undefined): Visit {
-    const { storage, storeFor } = present(this.#data, 'the data is open')
     const client = this.proxyClient(this.admin.uniqueId(++this.#lastId), '', this.loginOf(user))
-    return new Visit(new Session(client, storeFor(new Executor(client))), storage)
+    return new Visit(new Session(client))
   }
 
   /**
@@ -422,7 +380,7 @@ export class RedisServer {
     const { user, requests, isTransaction, watchedKeys = [], isWatchBroken } = forwarded
     const client = this.proxyClient(0, '', this.loginOf(user))
     const store = storeFor(new Executor(client))
-    const session = new Session(client, store)
+    const session = new Session(client, { alwaysWritable: new ReplicaRoute(client, store) })
     for (const request of requests) restoreScriptOrigin(client.login, request)
     const all = isTransaction
       ? [Request.derived(['MULTI']), ...requests, Request.derived(['EXEC'])]
@@ -441,6 +399,7 @@ export class RedisServer {
       return replies[0] ?? null
     } finally {
       session.end()
+      store.unwatch()
     }
   }
 
@@ -462,7 +421,7 @@ export class RedisServer {
    */
   dropConsistentSubscribers(): void {
     for (const client of [...this.#clients])
-      if (client.isConsistent && client.subscriptions.count > 0) client.link.close()
+      if (client.mode.isClusterWide && client.subscriptions.count > 0) client.link.close()
   }
 
   /** Accepts clients at an address, which may have a `network` of its own. Errors: `address-in-use`, `address-invalid`. */
@@ -471,7 +430,7 @@ export class RedisServer {
     const listener = await this.#listener.listen<Connection>({
       bind: (accept) =>
         network.listen(address, (connection) => {
-          if (this.#data === undefined)
+          if (this.#storage === undefined)
             this.#refuse(connection, 'LOADING Redis is loading the dataset in memory')
           else accept(connection)
         }),
@@ -486,15 +445,15 @@ export class RedisServer {
   stop(): Promise<void> {
     this.admin.stop()
     this.#stopListening?.()
-    this.#isStopped = true
-    this.#expiryTimer?.cancel()
+    this.#upkeep.stop()
     return this.#listener.stop()
   }
 
   #accept(connection: Connection, local: string, onClosed: () => void): ClientConnection {
     const { access, logger = silentLogger } = this.#options
     const accepted: ClientConnection = new ClientConnection({
-      ...present(this.#data, 'the data is open'),
+      server: this.#server,
+      storage: present(this.#storage, 'the data is open'),
       connection,
       access,
       logger,

@@ -1,5 +1,5 @@
 import type { Reply } from '../codec/index.ts'
-import { type Replies, Request, type Storage } from './requests/index.ts'
+import { type Replies, Request } from './requests/index.ts'
 import type { Session } from './session.ts'
 
 /**
@@ -8,11 +8,9 @@ import type { Session } from './session.ts'
  */
 export class Visit {
   readonly #session: Session
-  readonly #storage: Storage
 
-  constructor(session: Session, storage: Storage) {
+  constructor(session: Session) {
     this.#session = session
-    this.#storage = storage
     session.client.name = 'quorate-console'
     session.client.isSideSession = true
     session.client.reachesAllSlots = true
@@ -31,15 +29,13 @@ export class Visit {
       if (left !== undefined) waiting.push(left)
       if (pipeline.isEmpty) return session.run(waiting.pop() as Request)
       const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
-      return pipeline.flush(resolve) ?? promise
+      return session.flush(resolve) ?? promise
     }
     client.databaseNumber = databaseNumber
     const replies: Reply[] = []
     while (replies.length < requests.length && !client.hasLeft)
       replies.push(...(await client.server.turns.run(next)))
-    const storage = this.#storage
-    if (!client.isConsistent && !storage.isDurable && !storage.isStalled)
-      await new Promise<void>((resolve) => storage.whenDurable(resolve))
+    await client.mode.settled?.()
     return replies
   }
 

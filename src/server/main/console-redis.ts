@@ -35,7 +35,7 @@ function served(wired: WiredNode): ServedRedis {
 function databasesOf({ databases: { consistent, sharded } }: ServedRedis): readonly KnownDatabase[] {
   const numbered = Array.from({ length: databaseCount }, (_, number): KnownDatabase => {
     const name = `${number}`
-    return consistent.isConsistent(number)
+    return number >= consistent.firstDatabase
       ? { name, mode: 'consistent', isUsed: consistent.exists }
       : { name, mode: 'always-writable', isUsed: true }
   })

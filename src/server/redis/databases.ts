@@ -112,7 +112,7 @@ export class Databases {
       hasOldLog: this.#hasOldLog,
       inFront: (store, { client }) => new FencedStore({ keeper, time, flushOthers }, client, store),
       beforeOpening: () => keeper.keepFence(),
-      opened: () => this.#retireIfConsistent(),
+      opened: () => this.#flipIfConsistent(),
     })
     const keeper: ModeKeeper = new ModeKeeper(
       {
@@ -126,11 +126,7 @@ export class Databases {
       marks,
     )
     this.#keeper = keeper
-    this.consistent = new ConsistentRedis({
-      ...options,
-      random: () => random.unit(),
-      hasDatabaseZero: () => keeper.isConsistent,
-    })
+    this.consistent = new ConsistentRedis({ ...options, random: () => random.unit() })
     this.sharded = new ShardedRedis({
       ...options,
       server: options.clusterServer,
@@ -148,10 +144,11 @@ export class Databases {
       collect: () => this.replica.collect(),
       failed: (error) => node.fail(error),
     })
-    keeper.listeners.add(() => this.#retireIfConsistent())
+    this.#flipIfConsistent()
+    // This listener comes first, so that the others find the server in the new mode.
+    keeper.listeners.add(() => this.#flipIfConsistent())
     keeper.listeners.add(() => this.#markIfConsistent())
     server.attach({
-      isConsistent: (number) => number !== 0 || keeper.isConsistent,
       leaderMemory: this.consistent.routes,
       freeze: () => this.consistent.freeze(),
       run: (...args) => this.consistent.run(...args),
@@ -181,7 +178,7 @@ export class Databases {
 
   /** Whether this node is new, and replies to the clients of database 0 with `LOADING`. */
   get isLoading(): boolean {
-    return !this.#keeper.isConsistent && this.replica.data?.isLoading() === true
+    return this.replica.data?.isLoading() === true
   }
 
   /** Whether this node is loading, or holds all requests for database 0 although the cluster has its mode. */
@@ -246,7 +243,7 @@ export class Databases {
 
   /** The problems of the Redis data, as texts for operators with the next steps. */
   get problems(): readonly string[] {
-    const { contradiction, isConsistent } = this.#keeper
+    const { contradiction } = this.#keeper
     // Problems of the disk are left out, because group 0 reports them.
     const ofGroup = (this.consistent.hasReplica ? this.consistent.group : undefined)
       ?.status()
@@ -254,7 +251,7 @@ export class Databases {
         (text) => text === groupProblems.noLeader || text.startsWith(groupProblems.corruptPrefix),
       )
     return [
-      ...(isConsistent ? [] : (this.replica.data?.problems() ?? [])),
+      ...(this.replica.data?.problems() ?? []),
       ...(contradiction === undefined ? [] : [contradiction]),
       ...this.consistent.problems,
       ...(ofGroup ?? []).map((text) => `the consistent Redis databases: ${text}`),
@@ -325,9 +322,11 @@ export class Databases {
     })
   }
 
-  #retireIfConsistent(): void {
-    const { node, logger } = this.#options
+  /** Gives database 0 to the consistent mode, and retires the old data. */
+  #flipIfConsistent(): void {
+    const { node, logger, server } = this.#options
     if (!this.#keeper.isConsistent) return
+    server.convert()
     this.replica.data?.retire().then(
       (hadData) => {
         if (!hadData) return

@@ -5,7 +5,6 @@ import {
   type Batch,
   type Client,
   isReady,
-  Pipeline,
   type Replies,
   type Request,
   type Store,
@@ -18,7 +17,10 @@ import { type FlushOthers, hasFlushAll, hasScript, thenFlush } from './flush-all
 import type { ModeKeeper } from './mode-keeper.ts'
 
 interface FencedStoreOptions {
-  readonly keeper: Pick<ModeKeeper, 'fence' | 'isConsistent' | 'isStopped' | 'fenceCause' | 'listeners'>
+  readonly keeper: Pick<
+    ModeKeeper,
+    'fence' | 'isConsistent' | 'isStopped' | 'fenceCause' | 'listeners' | 'until'
+  >
   readonly time: Time
   readonly flushOthers: FlushOthers
 }
@@ -83,18 +85,11 @@ export class FencedStore implements Store {
   }
 
   async #hold(batch: Batch): Promise<readonly Reply[]> {
-    const { keeper, time } = this.#options
-    const late = Promise.withResolvers<'late'>()
-    const timer = time.startTimer(waitMsMax, () => late.resolve('late'))
-    const outcome = await this.#until(
-      () => keeper.isConsistent || keeper.isStopped || !this.#isHeld(batch),
-      late.promise,
-    )
-    timer.cancel()
+    const { keeper } = this.#options
+    const isFree = (): boolean => keeper.isConsistent || !this.#isHeld(batch)
+    await keeper.until(isFree, waitMsMax)
     if (keeper.isStopped) return [{ error: 'TRYAGAIN Nothing was changed: this node is shutting down' }]
-    if (outcome !== 'late') return this.#retry(batch)
-    const cause = keeper.fenceCause
-    return [{ error: `TRYAGAIN Nothing was changed: ${cause}` }]
+    return isFree() ? this.#retry(batch) : [{ error: `TRYAGAIN Nothing was changed: ${keeper.fenceCause}` }]
   }
 
   /**
@@ -102,19 +97,14 @@ export class FencedStore implements Store {
    * nothing.
    */
   async #whileBlocked(batch: Batch, replies: Promise<readonly Reply[]>): Promise<readonly Reply[]> {
-    const ready = await this.#until(() => this.#options.keeper.isConsistent, replies)
-    return ready === undefined || ready[0] === frozenReply ? this.#retry(batch) : ready
-  }
-
-  /** Resolves with undefined when the condition holds, unless `other` settles first. */
-  #until<Result>(isReached: () => boolean, other: Promise<Result>): Promise<Result | undefined> {
-    const { listeners } = this.#options.keeper
-    const { promise, resolve, reject } = Promise.withResolvers<Result | undefined>()
-    const look = (): void => (isReached() ? resolve(undefined) : undefined)
-    listeners.add(look)
-    other.then(resolve, reject)
+    const { keeper } = this.#options
+    const { promise, resolve, reject } = Promise.withResolvers<readonly Reply[] | undefined>()
+    const look = (): void => (keeper.isConsistent ? resolve(undefined) : undefined)
+    keeper.listeners.add(look)
+    replies.then(resolve, reject)
     look()
-    return promise.finally(() => listeners.delete(look))
+    const ready = await promise.finally(() => keeper.listeners.delete(look))
+    return ready === undefined || ready[0] === frozenReply ? this.#retry(batch) : ready
   }
 
   #retry(batch: Batch): Replies {
@@ -122,7 +112,7 @@ export class FencedStore implements Store {
       if (!this.#options.keeper.isConsistent) return this.execute(batch)
       return batch.isTransaction && this.#isWatching
         ? [watchBroken]
-        : new Pipeline(this.#client, this).runAlone(batch)
+        : this.#client.mode.routeFor(this.#client).run(batch)
     })
   }
 }

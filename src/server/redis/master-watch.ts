@@ -8,7 +8,7 @@ import type { ConsistentRedis, Endpoints } from '../../redis-raft/service/index.
 
 interface MasterWatchOptions {
   readonly name: string
-  readonly consistent: Pick<ConsistentRedis, 'routes' | 'exists' | 'isConsistent'>
+  readonly consistent: Pick<ConsistentRedis, 'routes' | 'exists' | 'firstDatabase'>
   readonly directory: Pick<GroupDirectory, 'locate'>
   readonly servers: Endpoints
   readonly sentinels: Endpoints
@@ -91,7 +91,7 @@ export class MasterWatch implements Sentinel {
       leader: isLed ? leader : consistent.exists ? 'lost' : 'unused',
       term,
       voters: directory.locate(number).voters,
-      isAlwaysWritable: !consistent.isConsistent(0),
+      isAlwaysWritable: consistent.firstDatabase > 0,
       servers: usable(servers),
       sentinels: usable(sentinels),
       nowMs: time.monotonicMs(),

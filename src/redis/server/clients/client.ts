@@ -1,7 +1,7 @@
 import type { NodeBudget } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
-import type { Administration, MemoryLimit } from '../../admin-state/index.ts'
-import type { Reply, ReplyWriter } from '../../codec/index.ts'
+import type { Administration, MemoryLimit, ModeName } from '../../admin-state/index.ts'
+import type { Reply, ReplyWriter, RequestReader } from '../../codec/index.ts'
 import { mayGrow, type Watch } from '../../commands/index.ts'
 import type { FrozenDataset } from '../../dataset/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
@@ -19,6 +19,7 @@ import {
   type Peers,
   type RedisCounts,
   Request,
+  type Route,
   type Sharding,
   type SideSession,
   type SlotKeys,
@@ -31,6 +32,31 @@ import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import type { Tracking } from './tracking.ts'
+
+/** What depends on how a database is replicated. The consistent mode lacks the optional methods, so it never pays for a call. */
+export interface Mode {
+  readonly name: ModeName
+  /** Whether a leader runs all requests with a majority. It also keeps the scripts, and checks the memory. */
+  readonly hasLeader: boolean
+  /** Whether clients see the cluster as one Redis: administration covers all nodes, and messages have one order. */
+  readonly isClusterWide: boolean
+  /** Whether a script may call commands that would wait. They reply at once. */
+  readonly allowsWaitsInScripts: boolean
+  /** Whether a string can have concurrent versions. */
+  readonly hasVersions: boolean
+  routeFor(client: Client): Route
+  /** Whether this node has a replica of all keys. */
+  hasAllKeys(): boolean
+  /** False if this node would hear too late of a change of the key, although it has a replica. */
+  mayCache?(key: string): boolean
+  /** Whether a watch can overlook a write. */
+  mayMissWrites?(): boolean
+  /** Returns an OOM error with advice, if there is any. */
+  memoryAdvice?(): { readonly error: string } | undefined
+  prefetch?(reader: RequestReader): void
+  /** Resolves when the replies so far may leave. */
+  settled?(): Promise<void>
+}
 
 /** The consistent databases and the code of their function libraries, at one moment. */
 export interface Frozen {
@@ -47,7 +73,6 @@ export interface ConsistentDatabases {
    * `isFull` asks the leader again.
    */
   readonly leaderMemory?: { readonly seemsFull: boolean; isFull(): Promise<boolean> }
-  isConsistent(databaseNumber: number): boolean
   storeFor(client: Client): ConsistentStore
   /**
    * Resolves with a frozen view of the databases, or undefined if no client has used them. The caller closes its `keys`. It may
@@ -94,6 +119,9 @@ export interface ServerState {
   isTooMuch(bytes: number): boolean
   /** The consistent databases. Undefined if there is only the always-writable database 0. */
   readonly consistent: ConsistentDatabases | undefined
+  /** The lowest number of a consistent database. It falls from 1 to 0 with a conversion, and never rises. */
+  readonly firstConsistent: number
+  readonly modes: Readonly<Record<ModeName, Mode>>
   /** Set only for the server of the Sentinel port. */
   readonly sentinel: Sentinel | undefined
   /** Returns the master if this node should present itself as a replica. The node accepts writes all the same. */
@@ -147,10 +175,6 @@ export interface Link {
 
 const shortages = {
   memory: { error: "OOM command not allowed when used memory > 'maxmemory'." },
-  inCluster: {
-    error:
-      "OOM command not allowed when used memory > 'maxmemory'. In a cluster, only consistent databases evict: see --redis-mode",
-  },
   disk: {
     error: 'MISCONF The disk is nearly full. Commands that add data are refused; reads and deletes work.',
   },
@@ -202,9 +226,9 @@ export class Client implements Subscriber {
     this.subscriptions = new Subscriptions(server.channels, this)
   }
 
-  /** Whether the selected database is a consistent one. */
-  get isConsistent(): boolean {
-    return this.server.consistent?.isConsistent(this.databaseNumber) === true
+  /** The mode of the selected database. It can change during any wait. */
+  get mode(): Mode {
+    return modeAt(this.server, this.databaseNumber)
   }
 
   /** Aborts when the client will read no further reply. */
@@ -222,19 +246,14 @@ export class Client implements Subscriber {
 
   /** The limit of the selected database. The system database has none. */
   get memoryLimit(): MemoryLimit | undefined {
-    const { limits } = this.server.admin
-    if (!this.isConsistent) return limits.alwaysWritable
-    return this.databaseNumber === systemDatabase ? undefined : limits.consistent
+    return this.databaseNumber === systemDatabase ? undefined : this.server.admin.limits[this.mode.name]
   }
 
-  /**
-   * Returns the memory limit if keys must be evicted before this request runs. That includes scripts, which cannot evict later.
-   */
-  evictionBefore({ command }: Request): MemoryLimit | undefined {
-    const limit = command.access === 'write' || command.kind === 'script' ? this.memoryLimit : undefined
-    if (limit === undefined || command.access === 'read') return undefined
-    limit.measure(this.server.turns.taskCount)
-    return limit.isDue() ? limit : undefined
+  /** Returns the memory limit if keys must be evicted before these requests run. Scripts count, as they cannot evict later. */
+  evictionBefore(requests: readonly Request[]): MemoryLimit | undefined {
+    const limit = requests.some(needsRoom) ? this.memoryLimit : undefined
+    limit?.measure(this.server.turns.taskCount)
+    return limit?.isDue() ? limit : undefined
   }
 
   /** True only if `evictionBefore` and `shortageFor` would find nothing. */
@@ -262,14 +281,12 @@ export class Client implements Subscriber {
     const resource = shortage?.isRefused === true ? shortage.resource : undefined
     if ((resource === undefined && limit?.isExceeded() !== true) || !mayGrow(args)) return undefined
     if (resource === 'disk') return shortages.disk
-    if (limit?.canEvict() === true) return undefined
-    const isPolicyIdle = !this.isConsistent && this.server.admin.settings.current.policy !== 'noeviction'
-    return isPolicyIdle && !this.server.local.peers.isAlone() ? shortages.inCluster : shortages.memory
+    return limit?.canEvict() === true ? undefined : (this.mode.memoryAdvice?.() ?? shortages.memory)
   }
 
   /** Whether the request can add data, and this node has heard that its leader has no room. */
   mayLackRoomAtLeader(args: readonly string[]): boolean {
-    return this.server.consistent?.leaderMemory?.seemsFull === true && this.isConsistent && mayGrow(args)
+    return this.server.consistent?.leaderMemory?.seemsFull === true && this.mode.hasLeader && mayGrow(args)
   }
 
   /** Asks the leader, and resolves with the OOM error if it has no room now. */
@@ -289,4 +306,12 @@ export class Client implements Subscriber {
     if (isAllowed) this.link.push({ push })
     else this.link.close()
   }
+}
+
+export function modeAt({ modes, firstConsistent }: ServerState, databaseNumber: number): Mode {
+  return databaseNumber < firstConsistent ? modes.alwaysWritable : modes.consistent
+}
+
+function needsRoom({ command: { access, kind } }: Request): boolean {
+  return access === 'write' || (kind === 'script' && access !== 'read')
 }

@@ -18,6 +18,8 @@ export {
   type Engine,
   type Frozen,
   type Link,
+  type Mode,
+  modeAt,
   type Sentinel,
   type ServerState,
 } from './client.ts'
@@ -36,5 +38,5 @@ export {
 } from './observation.ts'
 export { noticeKinds, Publisher, type SharedChannels } from './publisher.ts'
 export { closeListenerAtExpiry } from './token-expiry.ts'
-export { hasAllKeys, type Tracker, Tracking, type TrackingOptions } from './tracking.ts'
+export { type Tracker, Tracking, type TrackingOptions } from './tracking.ts'
 export type { Presence } from './waiting-clients.ts'

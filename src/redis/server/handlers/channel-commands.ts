@@ -42,7 +42,8 @@ export function publish(
 export function subscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
   const { turns, local } = client.server
   const { shared } = local.publisher
-  if (shared === undefined || !client.isConsistent) return thenRegister(client, add(client, kind, names))
+  if (shared === undefined || !client.mode.isClusterWide)
+    return thenRegister(client, add(client, kind, names))
   const subscribed = shared.catchUp(majorityMsMax).then(async (refusal) => {
     if (refusal !== undefined) return [refusal]
     const replies = await turns.run(() => add(client, kind, names))
@@ -81,9 +82,9 @@ function* afterLastMessages(
   names: readonly string[],
   end: () => Work,
 ): Steps<Replies> {
-  const { server, subscriptions, isConsistent } = client
+  const { server, subscriptions, mode } = client
   const { shared } = server.local.publisher
-  if (shared === undefined || !isConsistent || subscriptions.count === 0) return yield* stepsOf(end())
+  if (shared === undefined || !mode.isClusterWide || subscriptions.count === 0) return yield* stepsOf(end())
   for (const kind of kinds) {
     const ending = names.length === 0 ? subscriptions[kind].keys() : names
     yield* eachInSteps(ending, (name) => subscriptions.withdraw(kind, name))

@@ -34,14 +34,14 @@ function* get({ server }: Client, patterns: readonly string[]): Steps<readonly R
   return [{ map: [...found].flatMap((name) => [name, server.admin.settings.text(name)]) }]
 }
 
-function set({ server, isConsistent, guard }: Client, args: readonly string[]): Replies {
+function set({ server, mode, guard }: Client, args: readonly string[]): Replies {
   const { settings, cluster } = server.admin
   const read = args.length % 2 === 1 ? syntaxError : readChanges(args)
   if ('error' in read) return [read]
   const changes = Object.entries(read.changes)
   // A call that changes nothing needs no majority: libraries set their settings at each start, and an always-writable database
   // must work without one.
-  const isUnchanged = !isConsistent && changes.every(([name, text]) => settings.text(name) === text)
+  const isUnchanged = !mode.hasLeader && changes.every(([name, text]) => settings.text(name) === text)
   // The change is committed anyway if this node may have missed a limit by which others evict, or if the call repeats a change
   // that some group still lacks.
   const isInDoubt = limitsData(read.changes) || (decidesAboutData(read.changes) && cluster.isChanging())

@@ -88,12 +88,12 @@ export const latencySubcommands: Subcommands = {
 
 /** MONITOR. It ends with the connection, with RESET, or when the user loses the permission. */
 export function monitor(client: Client): Replies {
-  const { server, login, link, isConsistent, status } = client
+  const { server, login, link, mode, status } = client
   const { monitors } = server.admin
   const begin = (): readonly Reply[] => {
     if (status.monitor !== undefined || client.gone.aborted) return [ok]
     const added: Monitor = {
-      isClusterWide: isConsistent,
+      isClusterWide: mode.isClusterWide,
       show: (line) => {
         if (!login.mayAdminister('monitor')) link.close()
         else link.push({ status: line })
@@ -104,7 +104,7 @@ export function monitor(client: Client): Replies {
     return [ok]
   }
   // The result is always a promise, because a pending reply is sent at once when it settles. So no line can overtake the OK.
-  return (isConsistent ? monitors.prepare() : Promise.resolve()).then(begin)
+  return (mode.isClusterWide ? monitors.prepare() : Promise.resolve()).then(begin)
 }
 
 export function stopMonitor({ server, status }: Client): void {

@@ -16,13 +16,13 @@ export interface NodeRequest {
  * Redis. `toReply` gets the responses, that of this node first.
  */
 export function* everywhere(
-  { server, isConsistent }: Client,
+  { server, mode }: Client,
   request: NodeRequest,
   args: Strings,
   toReply: (responses: readonly Strings[]) => Reply,
 ): Steps<Replies> {
   const own = yield* stepsOf(request.run(server, args))
-  if (!isConsistent) return [toReply([own])]
+  if (!mode.isClusterWide) return [toReply([own])]
   return server.admin.cluster.askOthers([request.name, ...args]).then((others) => [toReply([own, ...others])])
 }
 

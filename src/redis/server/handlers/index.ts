@@ -24,13 +24,8 @@ export {
 export { stopMonitor } from './diagnosis-commands.ts'
 export { migrateIsNotAtomic } from './migrate-request.ts'
 export { Migration } from './migration.ts'
-export {
-  afterLibraries,
-  executeWithLibraries,
-  systemKeysOn,
-  withLoadedScripts,
-} from './replicated-scripts.ts'
+export { afterLibraries, systemKeysOn, withLoadedScripts } from './replicated-scripts.ts'
 export { restoreScriptOrigin, runScript, withScriptSource } from './script-commands.ts'
 export { crossesModes, runSessionCommand, select, selectWithin } from './session-commands.ts'
 export { runSubcommand } from './subcommands.ts'
-export { sync } from './sync-command.ts'
+export { chunkBytes, sync } from './sync-command.ts'

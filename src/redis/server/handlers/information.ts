@@ -5,7 +5,7 @@ import type { CommandStatistics } from '../../admin-rules/index.ts'
 import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../../admin-state/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { type SentinelView, sentinelFields } from '../../sentinel/index.ts'
-import type { Client, ServerState } from '../clients/index.ts'
+import { type Client, modeAt, type ServerState } from '../clients/index.ts'
 import { inList, ok, Request, type Work } from '../requests/index.ts'
 import { withAllStatistics } from './command-statistics.ts'
 import type { Subcommands } from './subcommands.ts'
@@ -298,16 +298,12 @@ function* keyspaceFields(client: Client): Steps<Fields> {
  * Returns the sizes of all databases.
  * While database 0 is converted, both modes have a copy; only the one that clients use counts.
  */
-function* sizesOf({
-  admin,
-  consistent,
-}: ServerState): Steps<readonly (DatabaseSize & { data: MeasuredData })[]> {
+function* sizesOf(server: ServerState): Steps<readonly (DatabaseSize & { data: MeasuredData })[]> {
+  const { limits, allLimits } = server.admin
   const sizes: (DatabaseSize & { data: MeasuredData })[] = []
-  for (const limit of admin.allLimits) {
-    for (const size of yield* limit.data.sizes()) {
-      const isConsistent = consistent?.isConsistent(size.database) === true
-      if (isConsistent === (limit === admin.limits.consistent)) sizes.push({ ...size, data: limit.data })
-    }
+  for (const limit of allLimits) {
+    for (const size of yield* limit.data.sizes())
+      if (limit === limits[modeAt(server, size.database).name]) sizes.push({ ...size, data: limit.data })
   }
   return sizes.sort((one, other) => one.database - other.database)
 }

@@ -45,7 +45,7 @@ export class Migration {
   async run(args: readonly string[]): Promise<Reply> {
     const request = readMigrateRequest(args)
     if ('refusal' in request) return request.refusal
-    if (!request.isCopy && !this.#isWatchExact()) return onlyCopy
+    if (!request.isCopy && this.#client.mode.mayMissWrites?.()) return onlyCopy
     const { server } = this.#client
     const target = new Target(server.targets, request.timeoutMs)
     this.#target = target
@@ -98,8 +98,8 @@ export class Migration {
 
   /** Dumps the keys that exist, in one transaction. It uses a further session, because EXEC would end the watch of the first. */
   async #read({ keys, isCopy }: MigrateRequest): Promise<readonly Dumped[] | { readonly refusal: Reply }> {
-    const { server, isConsistent } = this.#client
-    const names = isCopy || isConsistent ? ['DUMP', 'PTTL'] : ['DUMP', 'PTTL', 'VGET']
+    const { server, mode } = this.#client
+    const names = mode.hasVersions && !isCopy ? ['DUMP', 'PTTL', 'VGET'] : ['DUMP', 'PTTL']
     const reader = server.openSideSession(this.#client)
     const requests = keys.flatMap((key) => names.map((name) => [name, key]))
     const replies = await this.#transact(reader, requests).finally(() => reader.end())
@@ -122,7 +122,7 @@ export class Migration {
   async #delete(watcher: SideSession, keys: readonly string[]): Promise<Reply | undefined> {
     for (const args of [['MULTI'], ['DEL', ...keys]]) await this.#ask(watcher, args)
     const [result = null] = await this.#client.server.turns.run<Replies>(() =>
-      this.#isWatchExact() ? watcher.run(new Request(['EXEC'])) : [changed],
+      this.#client.mode.mayMissWrites?.() ? [changed] : watcher.run(new Request(['EXEC'])),
     )
     const reply: Reply = Array.isArray(result) ? result[0] : result
     if (typeof reply === 'number') return undefined
@@ -141,11 +141,6 @@ export class Migration {
   async #ask(session: SideSession, args: readonly string[]): Promise<Reply> {
     const [reply = null] = await this.#client.server.turns.run<Replies>(() => session.run(new Request(args)))
     return reply
-  }
-
-  #isWatchExact(): boolean {
-    const { isConsistent, server } = this.#client
-    return isConsistent || (server.local.peers.isAlone() && server.local.peers.usesPaxos?.() !== true)
   }
 }
 

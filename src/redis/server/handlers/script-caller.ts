@@ -6,7 +6,7 @@ import { slotOf } from '../../crdt/index.ts'
 import { LimitError } from '../../lua/index.ts'
 import type { Caller, SystemKeys } from '../../scripting/index.ts'
 import { keyNeedsOf } from '../access/index.ts'
-import { type Call, type Client, rejected, runOnData } from '../clients/index.ts'
+import { type Call, type Client, modeAt, rejected, runOnData } from '../clients/index.ts'
 import { isError, isReady, type Replies, Request, refusalInScript, type Work } from '../requests/index.ts'
 import { pausesOf } from './busy-script.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
@@ -129,10 +129,9 @@ export class ScriptCaller implements Caller {
    * the client's node empty the consistent ones too. A consistent script cannot do the reverse, and is refused.
    */
   #flushAll(request: Request): Reply | Steps<Reply> {
-    const { isConsistent, server } = this.#client
-    if (isConsistent && server.consistent?.isConsistent(0) === false) return otherMode
+    if (this.#client.mode !== modeAt(this.#client.server, 0)) return otherMode
     return afterSteps(this.#runOnData(request), (reply: Reply) => {
-      this.#script.hasFlushedAll ||= !isConsistent && !isError(reply)
+      this.#script.hasFlushedAll ||= !isError(reply)
       return reply
     })
   }
@@ -181,7 +180,7 @@ function problemOf(request: Request, client: Client): Reply | undefined {
   if (command.kind === 'unknown') return unknownCommand(command.name)
   if (command.name === 'MIGRATE') return migrateIsNotAtomic
   const mayWait = command.kind === 'blocking' || command.kind === 'wait'
-  if (mayWait && client.isConsistent) return request.hasRightArity ? undefined : wrongCount
+  if (mayWait && client.mode.allowsWaitsInScripts) return request.hasRightArity ? undefined : wrongCount
   if (command.data === undefined && !command.flags.has('inScripts'))
     return { error: 'ERR This Redis command is not allowed from script' }
   if (!request.hasRightArity) return wrongCount

@@ -1,7 +1,7 @@
 import { present } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { databaseCount, parseIndex } from '../../commands/index.ts'
-import { type Call, type Client, closeListenerAtExpiry, type Engine } from '../clients/index.ts'
+import { type Call, type Client, closeListenerAtExpiry, type Engine, modeAt } from '../clients/index.ts'
 import { ok, type Replies, type Request, syntaxError, type Work } from '../requests/index.ts'
 import { adminCommands } from './admin-commands.ts'
 import { subscribe, unsubscribe } from './channel-commands.ts'
@@ -159,9 +159,7 @@ function databaseAt(client: Client, index: string): number | { readonly error: s
 export function crossesModes(client: Client, index: string): Reply | undefined {
   const number = parseIndex(index)
   if (number === undefined || !hasDatabase(client, number)) return undefined
-  return (client.server.consistent?.isConsistent(number) ?? false) === client.isConsistent
-    ? undefined
-    : bothModes
+  return modeAt(client.server, number) === client.mode ? undefined : bothModes
 }
 
 function hasDatabase({ server }: Client, number: number): boolean {

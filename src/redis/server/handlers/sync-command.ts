@@ -1,12 +1,12 @@
 // SYNC and REPLCONF, as far as `redis-cli --rdb` needs them: an RDB file, and no commands after it.
-import { QuorateError, SeededRandom } from '../../../base/util/index.ts'
+import { SeededRandom } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import type { FrozenDataset } from '../../dataset/index.ts'
-import { FileWriter, writeDatabase, writeDumpedKey, writeKey } from '../../rdb/index.ts'
+import { FileWriter, writeDatabase, writeKey } from '../../rdb/index.ts'
 import type { Client, Frozen } from '../clients/index.ts'
-import { batchOf, isError, ok, type Replies, Request, type Store, syntaxError } from '../requests/index.ts'
+import { ok, type Route, syntaxError } from '../requests/index.ts'
 
-const chunkBytes = 64 * 1024
+export const chunkBytes: number = 64 * 1024
 const stepsPerChunkMax = 2_000
 const noReplicas: Reply = {
   error:
@@ -27,18 +27,16 @@ export function configureSync({ status }: Client, args: readonly string[]): Repl
 }
 
 /**
- * SYNC. The consistent databases are copied as of one moment. An always-writable database 0 is not: `store` reads its keys one by
- * one, wherever they are, each as a whole. The size of the file is not known in advance, so a random mark precedes and follows
- * it.
+ * SYNC. The consistent databases are copied as of one moment. `route` leads to database 0. The size of the file is not known in
+ * advance, so a random mark precedes and follows it.
  */
-export async function sync(client: Client, store: Store): Promise<readonly Reply[]> {
+export async function sync(client: Client, route: Route): Promise<readonly Reply[]> {
   const { server, status, link } = client
   if (!status.sync.takesMark || !status.sync.isFileOnly || link.stream === undefined) return [noReplicas]
-  const isAlwaysWritable = server.consistent?.isConsistent(0) !== true
   const frozen = await server.consistent?.freeze()
   client.databaseNumber = 0
   try {
-    await link.stream(fileOf(client, frozen, isAlwaysWritable ? store : undefined))
+    await link.stream(fileOf(client, frozen, route.dump?.()))
   } finally {
     frozen?.keys.close()
   }
@@ -49,7 +47,7 @@ export async function sync(client: Client, store: Store): Promise<readonly Reply
 async function* fileOf(
   client: Client,
   frozen: Frozen | undefined,
-  store: Store | undefined,
+  dump: AsyncIterable<string> | undefined,
 ): AsyncIterable<string> {
   const { server, status, link } = client
   const random = new SeededRandom((server.nowMs() + server.counts.bytesReceived + link.id) % 2 ** 32)
@@ -58,7 +56,7 @@ async function* fileOf(
   const { hasKeys } = status.sync
   yield `$EOF:${mark}\r\n${file.begin(hasKeys && frozen?.keys.hasFieldTtls === true, frozen?.libraries ?? [])}`
   if (hasKeys && frozen !== undefined) {
-    const pieces = piecesOf(frozen.keys, store === undefined ? 0 : 1)
+    const pieces = piecesOf(frozen.keys, dump === undefined ? 0 : 1)
     for (
       let text: string | undefined = '';
       text !== undefined;
@@ -66,9 +64,9 @@ async function* fileOf(
     )
       yield* inChunks(file, text)
   }
-  if (hasKeys && store !== undefined) {
+  if (hasKeys && dump !== undefined) {
     yield file.add(writeDatabase(0))
-    for await (const text of alwaysWritableKeys(client, store)) yield* inChunks(file, text)
+    for await (const text of dump) yield* inChunks(file, text)
   }
   yield file.end() + mark
 }
@@ -105,41 +103,4 @@ function nextChunk(pieces: Generator<string, void, void>): string | undefined {
 
 function* inChunks(file: FileWriter, text: string): Iterable<string> {
   for (let at = 0; at < text.length; at += chunkBytes) yield file.add(text.slice(at, at + chunkBytes))
-}
-
-async function* alwaysWritableKeys(client: Client, store: Store): AsyncIterable<string> {
-  const run = async (...requests: readonly (readonly string[])[]): Promise<readonly Reply[]> => {
-    const batch = batchOf(
-      requests.map((args) => new Request(args)),
-      requests.length > 1,
-    )
-    const [reply = null] = await client.server.turns.run<Replies>(() => store.execute(batch))
-    const error = Array.isArray(reply) ? reply.find(isError) : reply
-    if (error !== undefined && isError(error)) throw new QuorateError('cancelled', error.error)
-    // The scan cannot go on after a conversion, because the cursors of the two modes differ.
-    if (client.isConsistent) throw new QuorateError('cancelled', 'database 0 has become consistent')
-    return reply as readonly Reply[]
-  }
-  let cursor = '0'
-  do {
-    const [next, keys] = (await run(['SCAN', cursor, 'COUNT', '1000'])) as readonly [
-      string,
-      readonly string[],
-    ]
-    let text = ''
-    for (const key of keys) {
-      const [payload, expiresAt] = await run(['DUMP', key], ['PEXPIRETIME', key])
-      if (typeof payload === 'string')
-        text += writeDumpedKey(
-          key,
-          payload,
-          Number(expiresAt) < 0 ? Number.POSITIVE_INFINITY : Number(expiresAt),
-        )
-      if (text.length < chunkBytes) continue
-      yield text
-      text = ''
-    }
-    yield text
-    cursor = next
-  } while (cursor !== '0')
 }

@@ -1,7 +1,7 @@
 import { literalPrefixOf } from '../../acl/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { parseIndex } from '../../commands/index.ts'
-import { type Client, hasAllKeys, type Tracker, type TrackingOptions } from '../clients/index.ts'
+import type { Client, Tracker, TrackingOptions } from '../clients/index.ts'
 import { ok, Request, syntaxError } from '../requests/index.ts'
 import type { Subcommands } from './subcommands.ts'
 
@@ -102,7 +102,7 @@ function refusalOf(
   const { login } = client
   if (target !== undefined && target.login.user !== login.user && !login.isAdministrator)
     return { error: 'NOPERM this user has no permissions to redirect to the client of another user' }
-  if (prefixes.length > 0 && !hasAllKeys(client))
+  if (prefixes.length > 0 && !client.mode.hasAllKeys())
     return { error: 'ERR BCAST needs a member that has a replica of all keys of the database' }
   for (const prefix of prefixes) {
     const refusal = login.refusalOf(Request.derived(['KEYS', `${literalPrefixOf(prefix)}*`]))

@@ -2,7 +2,7 @@
  * redis/server/requests: a request, the interface of the stores that run it, and what holds for all requests.
  *
  * Files in reading order: `command-table` with `command-entries`, `request`, `store`, `channels`, `turns`, `time-left`,
- * `sharding` (the rules for keys of the sharded database), `size-limits`, `errors`, `counts`.
+ * `sharding` (the rules for keys of the sharded database), `errors`, `counts`.
  */
 export {
   Channels,
@@ -26,7 +26,6 @@ export { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 export { holdsTooMuch, noLogin, notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
 export { argumentBytes, commonSlot, Request } from './request.ts'
 export { crossSlot, refusalAtNode, refusalInScript, type Sharding, spansShards } from './sharding.ts'
-export { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 export {
   type Backend,
   type Batch,
@@ -44,6 +43,7 @@ export {
   type Peers,
   type Replies,
   type ReplyForm,
+  type Route,
   replyBytesMax,
   type SideSession,
   type SlotKeys,

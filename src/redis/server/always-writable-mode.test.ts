@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { serveRedis } from '../../../../test/support/redis-lines.ts'
-import { writeReply } from '../../codec/index.ts'
-import { alwaysWritableStringSizeMax as sizeMax } from '../../commands/index.ts'
+import { serveRedis } from '../../../test/support/redis-lines.ts'
+import { writeReply } from '../codec/index.ts'
+import { alwaysWritableStringSizeMax as sizeMax } from '../commands/index.ts'
 
 test('the always-writable database takes its longest strings, and refuses a longer one without closing', async (t) => {
   const client = await (await serveRedis(t))()
