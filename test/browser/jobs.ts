@@ -245,7 +245,7 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await visitor.shows('[aria-label=Steps]', /<b>count<.b> value: done, .* split children: 0 of 30 over/)
     await visitor.click('<b>count', '[aria-label=Steps]')
     await visitor.shows('[aria-label=Value]', /"rows": 30, "note": "n+ ?n+ ?n+" \}/)
-    await visitor.shows('[aria-label=Children]', /( \w{32} rows waiting –){25} 1–25 of 30/)
+    await visitor.shows('[aria-label=Children]', /( auto-\w{24} rows waiting –){25} 1–25 of 30/)
     await using _rows = await rows.work(({ data }) => 2 * data)
     await visitor.click('Next', '[aria-label=Children]')
     await visitor.shows('[aria-label=Children]', /rows finished 50 .* rows finished 58 26–30 of 30/)

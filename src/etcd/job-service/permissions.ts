@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.
 import { AclDirectory, authorize } from '../../cluster/auth/index.ts'
 import type { CatalogReads } from '../../cluster/catalog/index.ts'
 import { type JobOperation, jobState } from '../codec/index.ts'
-import { queueOf } from '../jobs/index.ts'
+import { isRandomId, queueOf } from '../jobs/index.ts'
 import { type ConsistentCoreReads, prefixRange, type TransactionOperation } from '../mvcc/index.ts'
 import type { JobCaller, JobNode, JobRecord } from './contract.ts'
 
@@ -118,7 +118,7 @@ function useOf(operation: JobOperation): Use {
     case 'add': {
       // A random id that is forgotten with its job can neither reveal nor displace another job.
       const { job, replace } = operation.add
-      return !replace && job?.keepMs === 0 && /^[\da-f]{32}$/.test(job.id) ? 'addPlain' : 'add'
+      return !replace && job?.keepMs === 0 && isRandomId(job.id) ? 'addPlain' : 'add'
     }
     case 'expect':
       return 'status'

@@ -20,7 +20,7 @@
  * 5. The work of a command is limited by its own size. Whatever grows with a queue or a flow is spread over later commands.
  * 6. The quota refuses only what adds jobs. Runs can always end, and jobs can always be removed.
  *
- * Files in reading order: `limits`; `rows`, `tuple-set`, `places`, `entities` and `state` (storage and index); `lines` with
+ * Files in reading order: `limits`, `random-ids`; `rows`, `tuple-set`, `places`, `entities` and `state` (storage and index); `lines` with
  * `rates`, `life` with `notes`, `runs`, `steps`, `schedules`, `copies`, `restores` (the rules); `validation`, `operations`,
  * `background`, `machine` (a command); `reads`. Reasons: docs/internals/design/jobs.md. Format: docs/internals/formats/jobs.md.
  */
@@ -29,6 +29,7 @@ export { jobLimits } from './limits.ts'
 export { JobMachine } from './machine.ts'
 export { shortened } from './notes.ts'
 export { growthOf, growthOfJob, queueOf, runOf } from './operations.ts'
+export { isRandomId, randomIdDigits, randomIdOf } from './random-ids.ts'
 export type { JobReads } from './reads.ts'
 export { validateRestore } from './restore-validation.ts'
 export { encodeRestoredEntry, growthOfEntry } from './restores.ts'

@@ -1,5 +1,6 @@
 import { backoffMs, randomUnit, sleep } from '../../base/io/index.ts'
 import { hexFromBytes, QuorateError } from '../../base/util/index.ts'
+import { randomIdDigits, randomIdOf } from '../../etcd/jobs/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
 import { isTransient, retries } from './failures.ts'
 import type { JobKeys, JobPort, JobReadCalls } from './port.ts'
@@ -9,7 +10,6 @@ import { explained, Writer } from './writer.ts'
 const read = { attemptMs: 7_000, patienceMs: 30_000 } as const
 /** How long `close` waits for the running handlers, and then for the last writes. */
 const closeMs = { handlers: 2_000, writes: 5_000 } as const
-const idBytes = 16
 const idsPerDraw = 256
 
 /** What all queues of a node or client share. */
@@ -31,16 +31,16 @@ export class JobClient {
     link.beforeClose(() => this.#close())
   }
 
-  /** Returns 32 random hexadecimal digits. */
+  /** Returns the id for a job that has none of its own. */
   newId(): string {
     if (this.#randomDigits === '') {
-      const random = new Uint8Array(idBytes * idsPerDraw)
+      const random = new Uint8Array((randomIdDigits / 2) * idsPerDraw)
       this.link.entropy.fill(random)
       this.#randomDigits = hexFromBytes(random)
     }
-    const id = this.#randomDigits.slice(0, 2 * idBytes)
-    this.#randomDigits = this.#randomDigits.slice(2 * idBytes)
-    return id
+    const digits = this.#randomDigits.slice(0, randomIdDigits)
+    this.#randomDigits = this.#randomDigits.slice(randomIdDigits)
+    return randomIdOf(digits)
   }
 
   /** Resolves with the response to a linearizable read. It retries for long enough to outlast an election. */

@@ -27,6 +27,7 @@ const rows: [(typeof topicGrants)[number], (typeof keyGrants)[number], ...Call[]
     'write',
     'READWRITE',
     (jobs) => jobs.add('named', { id: 'named' }),
+    (jobs) => jobs.add('hashed', { id: 'd41d8cd98f00b204e9800998ecf8427e', keepMs: 0 }),
     (jobs) => jobs.add('kept', { keepMs: 1_000 }),
   ],
   [

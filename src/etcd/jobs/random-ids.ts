@@ -1,0 +1,12 @@
+// A client makes a random id for a job that has none. Its prefix keeps it apart from the ids that programs choose, such as hashes.
+const prefix = 'auto-'
+export const randomIdDigits = 24
+const pattern = new RegExp(`^${prefix}[\\da-f]{${randomIdDigits}}$`)
+
+export function randomIdOf(hexDigits: string): string {
+  return prefix + hexDigits
+}
+
+export function isRandomId(id: string): boolean {
+  return pattern.test(id)
+}
