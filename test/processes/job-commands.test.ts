@@ -148,7 +148,7 @@ test('a job is shown with its whole data, its steps, its children and its failur
   assert.match(shown, /^data: \\u\{1b\}\[2Jé{50000}end$/m)
   assert.match(shown, /^FAILED ERROR\nTIME busy\\u\{7\}\n Error: busy/m)
   assert.match(shown, /^count value done TIME 600\nsplit children 0 of 600 over - -\n/m)
-  assert.match(shown, /^children of split:\n(rows \w+ waiting\n){20}and 580 more/m)
+  assert.match(shown, /^children of split:\n(rows auto-\w+ waiting\n){20}and 580 more/m)
   assert.doesNotMatch(shown, /[^\P{Cc}\n]|\p{Cf}/u)
   const json = JSON.parse(await run('show', 'imports', 'file', '--json'))
   assert.deepEqual([json.data, json.steps[0].value], [data, 600])

@@ -74,7 +74,7 @@ story(
     await begin(s, (job, parts) => job.children('rows', parts, jobsOf(['good', 'bad', 'slow'])), child)
     await assert.rejects(resultOf(s), {
       code: 'job-failed',
-      message: /job a is a dead letter: job \w+ is a dead letter: no such row/,
+      message: /job a is a dead letter: job auto-\w+ is a dead letter: no such row/,
     })
     assert.deepEqual([ran.splice(0), (await s.deadLetters())[0]?.attempts], [['good', 'bad', 'slow'], 1])
     isBroken = false
@@ -137,7 +137,7 @@ story('a child that is drained fails its parent, which may catch that', async (s
   )
   await s.untilState('a', 'sleeping')
   await s.complete(s.adder.queue('parts').drain({ delayed: true }))
-  assert.match(String(await resultOf(s)), /^job-failed: job \w+ was cancelled$/)
+  assert.match(String(await resultOf(s)), /^job-failed: job auto-\w+ was cancelled$/)
 })
 
 story('the cancellation of a parent reaches its children and theirs, running or not', async (s) => {

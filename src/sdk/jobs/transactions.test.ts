@@ -124,7 +124,7 @@ describe('a transaction through a follower', () => {
     assert.equal(await client.getJson('total'), 14)
     assert.match(
       told.join('\n'),
-      /nothing was changed, because job \w+ is finished\n.* is cancelled\n.* is finished/,
+      /nothing was changed, because job auto-\w+ is finished\n.* is cancelled\n.* is finished/,
     )
   })
 })
