@@ -20,9 +20,10 @@
  * 5. The work of a command is limited by its own size. Whatever grows with a queue or a flow is spread over later commands.
  * 6. The quota refuses only what adds jobs. Runs can always end, and jobs can always be removed.
  *
- * Files in reading order: `limits`, `random-ids`; `rows`, `tuple-set`, `places`, `entities` and `state` (storage and index); `lines` with
- * `rates`, `life` with `notes`, `runs`, `steps`, `schedules`, `copies`, `restores` (the rules); `validation`, `operations`,
- * `background`, `machine` (a command); `reads`. Reasons: docs/internals/design/jobs.md. Format: docs/internals/formats/jobs.md.
+ * Files in reading order: `limits`, `random-ids`; `rows`, `tuple-set`, `places`, `entities` and `state` (storage and index);
+ * `lines` with `rates`, `life` with `notes`, `runs`, `steps`, `schedules`, `copies`, `restores` (the rules); `validation`,
+ * `operations`, `background`, `machine` (a command); `reads`.
+ * Reasons: docs/internals/design/jobs.md. Format: docs/internals/formats/jobs.md.
  */
 export { chores } from './life.ts'
 export { jobLimits } from './limits.ts'

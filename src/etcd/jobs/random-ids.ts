@@ -1,4 +1,4 @@
-// A client makes a random id for a job that has none. Its prefix keeps it apart from the ids that programs choose, such as hashes.
+// A client makes a random id for a job that has none. The prefix keeps it apart from ids that programs choose, such as hashes.
 const prefix = 'auto-'
 export const randomIdDigits = 24
 const pattern = new RegExp(`^${prefix}[\\da-f]{${randomIdDigits}}$`)
