@@ -30,6 +30,8 @@ export class Entities<Row extends { readonly number: number }> {
   readonly #index: TupleSet
   /** The rows that the current command has read or created, by their numbers. Undefined between commands. */
   #open: Map<number, Open<Mutable<Row>>> | undefined
+  /** The result of the command's last `lookUp`. Most operations name the same queue and worker as the one before. */
+  #lastFound: Open<Mutable<Row>> | undefined
 
   constructor(kind: EntityKind<Row>, rows: Rows, index: TupleSet) {
     this.#kind = kind
@@ -53,12 +55,16 @@ export class Entities<Row extends { readonly number: number }> {
     return present(this.find(number), 'the index and other rows name only rows that exist')
   }
 
-  /** Returns the row with this rank in a list for which `matches` holds. Ranks that are hashes can collide. */
+  /** Returns the only row with this rank in a list for which `matches` holds. Ranks that are hashes can collide. */
   lookUp(list: number, rank: number, matches: (row: Row) => boolean): Mutable<Row> | undefined {
+    const last = this.#lastFound
+    if (last?.row !== undefined && hasPlace(last.places, list, rank) && matches(last.row)) return last.row
     const index = this.#index
     for (let at = index.first(list, rank); at?.rank === rank; at = index.first(list, rank, at.member + 1)) {
       const row = this.get(at.member)
-      if (matches(row)) return row
+      if (!matches(row)) continue
+      this.#lastFound = this.#open?.get(at.member)
+      return row
     }
     return undefined
   }
@@ -95,30 +101,35 @@ export class Entities<Row extends { readonly number: number }> {
     const { kind, encode } = this.#kind
     for (const [number, { row, stored, isChanged }] of this.#open ?? [])
       if (isChanged) this.#rows.write(rowKey(kind, number), row && encode(row), stored)
-    this.#open = undefined
+    this.abandon()
   }
 
   abandon(): void {
     this.#open = undefined
+    this.#lastFound = undefined
   }
 
   #move(row: Row, places: readonly number[]): Open<Mutable<Row>> {
     const open = this.#open?.get(row.number)
     assert(open?.row === row, 'a command changes only the rows that it has opened')
     const old = open.places
-    for (let at = 0; at < old.length; at += 2)
-      if (!hasPlace(places, old, at)) this.#index.delete(old[at] as number, old[at + 1] as number, row.number)
-    for (let at = 0; at < places.length; at += 2)
-      if (!hasPlace(old, places, at))
-        this.#index.add(places[at] as number, places[at + 1] as number, row.number)
+    for (let at = 0; at < old.length; at += 2) {
+      const list = old[at] as number
+      const rank = old[at + 1] as number
+      if (!hasPlace(places, list, rank)) this.#index.delete(list, rank, row.number)
+    }
+    for (let at = 0; at < places.length; at += 2) {
+      const list = places[at] as number
+      const rank = places[at + 1] as number
+      if (!hasPlace(old, list, rank)) this.#index.add(list, rank, row.number)
+    }
     open.places = places
     open.isChanged = true
     return open
   }
 }
 
-function hasPlace(places: readonly number[], others: readonly number[], otherAt: number): boolean {
-  for (let at = 0; at < places.length; at += 2)
-    if (places[at] === others[otherAt]) return places[at + 1] === others[otherAt + 1]
+function hasPlace(places: readonly number[], list: number, rank: number): boolean {
+  for (let at = 0; at < places.length; at += 2) if (places[at] === list) return places[at + 1] === rank
   return false
 }

@@ -157,7 +157,6 @@ export function removeJob(state: JobState, job: Job): void {
   changeJob(state, job, () => {
     job.isRemoved = true
   })
-  if (job.stepCount === 0) state.jobs.delete(job)
 }
 
 export function beginChore(job: Job, chore: number): void {

@@ -18,7 +18,8 @@ export function changeJob(state: JobState, job: Job, change: () => void): void {
     count(line, job, 1)
   }
   job.line = isInLine ? (line as Line).number : 0
-  state.jobs.save(job)
+  if (job.isRemoved && job.stepCount === 0) state.jobs.delete(job)
+  else state.jobs.save(job)
   state.events.jobs.push({ queue: queue.name, id: job.id })
   if (line !== undefined) placeLine(state, queue, line)
 }
