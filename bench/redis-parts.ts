@@ -28,7 +28,7 @@ export async function runRedisBenchmark(
   const options = ['--csv', ...redisBenchmarkOptions(port, load)]
   const { stdout } = await promisify(execFile)('redis-benchmark', options, { timeout: loadDeadlineMs })
   // test, requests per second; then milliseconds: mean, least, p50, p95, p99, most
-  const fields = stdout.trim().split('\n').at(-1)?.replaceAll('"', '').split(',').map(Number) ?? []
+  const fields = stdout.trim().split('\n').at(-1)?.slice(1, -1).split('","').map(Number) ?? []
   const [, requestsPerSecond = 0, , , p50Ms = 0, , p99Ms = 0] = fields
   if (!(requestsPerSecond > 0)) throw new Error(`no result in the output of redis-benchmark:\n${stdout}`)
   return { requestsPerSecond, p50Ms, p99Ms }

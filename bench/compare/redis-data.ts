@@ -123,7 +123,11 @@ function cacheWork(plan: Plan, maxmemory: number): Work<OneNode> {
       rateOf('SET of 100 bytes in pipelines of 16'),
       { work: 'keys within the same maxmemory', metric: 'keys', unit: ' keys' },
     ],
-    warmUp: ({ place }) => runRedisBenchmark(place.redisPort, { ...load, count: keys }),
+    warmUp: ({ place }, side) => {
+      const fill = (): Promise<unknown> => runRedisBenchmark(place.redisPort, { ...load, count: keys })
+      // Redis 8.8 can refuse one write with OOM when it first becomes full, which ends redis-benchmark.
+      return side === 'peer' ? fill().catch(fill) : fill()
+    },
     measure: async (node) => {
       const count = Math.max(load.clients * load.pipeline, plan.load(300_000))
       const evictedCount = await evictedAt(node.place)
