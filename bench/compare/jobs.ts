@@ -10,7 +10,7 @@ import { installClients } from '../../test/clients/redis/install.ts'
 import { eventually } from '../../test/processes/harness.ts'
 import { LatencyHistogram } from '../load/latency.ts'
 import type { Sample } from '../rounds.ts'
-import { redisPlaceOf, serversOf, startJobNodes, startRedis } from './servers.ts'
+import { orStop, redisPlaceOf, serversOf, startJobNodes, startRedis } from './servers.ts'
 import { type Plan, rateOf, type Servers, type Suite, type Work } from './suite.ts'
 
 const mail = { to: 'ada@example.com', template: 'welcome', language: 'en' }
@@ -33,6 +33,8 @@ interface Load {
   /** The jobs are spread over so many keys. */
   readonly keyCount?: number
   readonly lacksPeer?: boolean
+  /** How long the producers add jobs. */
+  readonly loadMs?: number
   /** Stores what lies in the queue during the load. */
   fill?(queue: Queue): Promise<void>
 }
@@ -41,6 +43,8 @@ const producers = 64
 const workers = { count: 3, concurrency: 64 } as const
 /** Between two single jobs, so that the workers wait again. */
 const idleMs = 20
+/** V8 compiles for the first 40,000 jobs of a new cluster, and takes up to a third of the CPU time meanwhile. */
+const firstLoadMs = 10_000
 const drainMsMax = 300_000
 const jobsPerCall = 5_000
 const hourMs = 3_600_000
@@ -70,7 +74,11 @@ export function jobSuite(plan: Plan): Suite<Running> {
   ]
   return {
     heading: 'BullMQ on one Redis with appendfsync always, jobs on three nodes',
-    start: (side) => (side === 'peer' ? startBullmq() : startQuorate(plan.commands.quorate)),
+    async start(side) {
+      const running = await (side === 'peer' ? startBullmq() : startQuorate(plan.commands.quorate))
+      await orStop(running, () => measure(plan, running.open('first', false), { loadMs: firstLoadMs }))
+      return running
+    },
     works: [...loads.map((load) => workOf(plan, load)), quietTenant(plan, count)],
   }
 }
@@ -174,7 +182,8 @@ async function timeStarts(plan: Plan, add: (started: () => void) => Promise<unkn
   return { startMs: starts.percentileMs(0.5), startP99Ms: starts.percentileMs(0.99) }
 }
 
-async function measure(plan: Plan, queue: Queue, { hasIds, handlerMsMax, keyCount }: Load): Promise<Sample> {
+async function measure(plan: Plan, queue: Queue, load: Partial<Load>): Promise<Sample> {
+  const { hasIds, handlerMsMax, keyCount, loadMs = plan.load(4_000) } = load
   let [addedCount, startedCount] = [0, 0]
   let onStart: (() => void) | undefined
   const add = async (): Promise<void> => {
@@ -196,7 +205,7 @@ async function measure(plan: Plan, queue: Queue, { hasIds, handlerMsMax, keyCoun
 
   const before = { count: addedCount, ms: performance.now() }
   const produce = async (): Promise<void> => {
-    while (performance.now() < before.ms + plan.load(4_000)) await add()
+    while (performance.now() < before.ms + loadMs) await add()
   }
   await Promise.all(Array.from({ length: producers }, produce))
   const isEmpty = async (): Promise<true | undefined> =>
