@@ -31,6 +31,17 @@ test('an event that arrives after the start of a run is for the next one, also w
   assert.partialDeepStrictEqual(stepsOfRun(jobs), [{ name: 'paid', isDone: true }])
 })
 
+test('a wait without a delay stays over when the next leader has a slower clock', () => {
+  const jobs = begin()
+  jobs.write({ kind: 'slots', slots: { queue, worker, slots: 0, leaves: false } })
+  jobs.nowMs += 60_000
+  const waits = [{ name: 'nap', kind: stepKind.sleep, delayMs: 0 }]
+  jobs.write({ kind: 'suspend', suspend: { run: jobs.run(queue, worker, 'a'), waits } })
+  jobs.nowMs -= 60_000
+  jobs.write({ kind: 'slots', slots: { queue, worker, slots: 1, leaves: false } })
+  assert.partialDeepStrictEqual(stepsOfRun(jobs), [{ name: 'nap', isDone: true }])
+})
+
 test('children that are retried with their parent keep their place among its steps', () => {
   const jobs = begin()
   const runOf = (id: string) => jobs.run(queue, worker, id)

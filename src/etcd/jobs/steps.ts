@@ -151,7 +151,9 @@ export function suspendRun(state: JobState, job: Job, waits: readonly JobWait[])
   let dueMs = neverMs
   for (const { name, kind, delayMs } of job.state === jobState.running ? waits : []) {
     const timeMs = delayMs === undefined ? 0 : timeAfter(state, delayMs)
-    const step = stepRowOf(state, job, name)?.step ?? putStep(state, job, { name, kind, timeMs })
+    // A wait without a delay is over whatever the clock of a later leader shows.
+    const step =
+      stepRowOf(state, job, name)?.step ?? putStep(state, job, { name, kind, timeMs, isDone: delayMs === 0 })
     dueMs = Math.min(dueMs, step.isDone ? state.nowMs : step.timeMs || neverMs)
   }
   endRun(state, job, () => {
