@@ -60,14 +60,15 @@ test('a node repairs its log, a snapshot and a partition file without the operat
 test('damage that the backup meets before the scrub shows in the metrics and in doctor', async (t) => {
   if (isLeftOut(t)) return
   const backupFlags = [`--backup-url=file://${temporaryDirectory(t)}`, '--backup-period=1s']
-  const cluster = await planCluster(t, 1, [
-    ...backupFlags,
-    '--redis-mode=consistent',
-    '--scrub-bytes-per-second=0',
-  ])
+  const cluster = await planCluster(t, 1, ['--redis-mode=consistent', '--scrub-bytes-per-second=0'])
   const node = cluster.node(0)
   const ports = await serveAllProtocols(node)
   await cluster.start()
+  // The base must have the group of Redis. Otherwise the first increment copies that group, and reads no log.
+  await withRedis(ports, (redis) => redis.must('INCR orders'))
+  await node.stop()
+  node.flags = [...node.flags, ...backupFlags]
+  await node.startReady()
   await node.program.printed('backup-base-saved')
   assert.equal(await metricOf(node, 'damage_reports_total'), 0)
   // An increment reads the entries of Redis from the log, and verifies the records between them too.
