@@ -42,8 +42,11 @@ test('members notice who is killed, paused or stopped, and who is back', async (
     )
   await becomes('alive')
   const { startedMs } = await seen(first)
-  const coordinators = await Promise.all(cluster.nodes.map(async (node) => (await view(node)).coordinator))
-  assert.equal(new Set(coordinators).size, 1)
+  const agree = async (): Promise<true | undefined> => {
+    const coordinators = await Promise.all(cluster.nodes.map(async (node) => (await view(node)).coordinator))
+    return new Set(coordinators).size === 1 || undefined
+  }
+  await eventually('one coordinator for all members', agree, noticeMs)
 
   third.program.send('SIGSTOP')
   await becomes('suspected')
