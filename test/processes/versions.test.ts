@@ -45,25 +45,33 @@ test('each node shows with its build: a voter, a learner, a data node, an older 
       return true
     })
   const present = `${version} ${commit}`
+  const previous = `${previousRelease.version} ${previousRelease.commit}`
+  const oldBuild = await releasedBuild(previousRelease)
+  const restartWith = async (node: ProcessNode, build: ProcessNode['build']): Promise<void> => {
+    await node.end('SIGTERM')
+    node.build = build
+    await node.startReady()
+  }
 
-  await voter.startReady()
+  // One node always runs the previous release, so that the cluster version lets another one go back to it.
+  await restartWith(voter, oldBuild)
+  const dataNode = await add('d1', `--join=${voter.peerUrl}`, '--roles=redis')
+  await restartWith(dataNode, oldBuild)
+  await restartWith(voter, undefined)
   const status = JSON.parse((await voter.http('/status')).text)
   assert.deepEqual([status.version, status.quorateVersion, status.quorateCommit], ['3.6.6', version, commit])
 
-  const dataNode = await add('d1', `--join=${voter.peerUrl}`, '--roles=redis')
-  await dataNode.startReady()
   const learner = await add('n2', '--initial-cluster-state=existing')
   learner.flags = [...learner.flags, `--initial-cluster=n1=${voter.peerUrl},n2=${learner.peerUrl}`]
   await voter.must('memberAdd', { peerURLs: [learner.peerUrl], isLearner: true })
-  await consoleShows(`voter up ${present}`, 'learner down undefined undefined', `data up ${present}`)
+  await consoleShows(`voter up ${present}`, 'learner down undefined undefined', `data up ${previous}`)
   await learner.startReady()
-  await consoleShows(`voter up ${present}`, `learner up ${present}`, `data up ${present}`)
+  await consoleShows(`voter up ${present}`, `learner up ${present}`, `data up ${previous}`)
 
   // A node that goes back to the previous release must not keep the commit that it has told before.
-  await learner.end('SIGTERM')
-  learner.build = await releasedBuild(previousRelease)
-  const previous = `${previousRelease.version} ${previousRelease.commit}`
-  await learner.startReady()
+  await restartWith(learner, oldBuild)
+  await restartWith(dataNode, undefined)
+  await consoleShows(`voter up ${present}`, `learner up ${previous}`, `data up ${present}`)
   await dataNode.end('SIGKILL')
   await consoleShows(`voter up ${present}`, `learner up ${previous}`, `data down ${present}`)
 
