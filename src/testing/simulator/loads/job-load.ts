@@ -20,6 +20,7 @@ import {
   ClientPaths,
   hasClockFaults,
   rootToken,
+  type ServerLife,
   type ServerRequest,
   type SimulatedCluster,
 } from '../cluster/index.ts'
@@ -48,6 +49,8 @@ export class JobLoad {
   readonly #paths: ClientPaths
   readonly #added: OrderedJob[] = []
   readonly #violations: Violation[] = []
+  /** The servers whose last response was that of a learner. */
+  readonly #learners = new Set<ServerLife>()
   #lastLease = leaseIdsFrom
   #adding: Promise<void> = Promise.resolve()
   #deadline = Number.POSITIVE_INFINITY
@@ -160,7 +163,7 @@ export class JobLoad {
 
   async #workShift(worker: bigint): Promise<void> {
     const { scheduler } = this.#cluster
-    const life = this.#paths.pickAnyServer()
+    const life = this.#pickServer()
     if (life === undefined) return
     const atNode = (act: () => void): void =>
       void scheduler.after(this.#paths.delayMs, () => life.isOver || life.node.machine.process.deliver(act))
@@ -247,13 +250,24 @@ export class JobLoad {
   async #call(method: string, message: Uint8Array): Promise<Uint8Array | undefined> {
     const result = await this.#paths.unary(
       { path: `/quorate.Jobs/${method}`, message, token: rootToken },
-      this.#paths.pickAnyServer(),
+      this.#pickServer(),
     )
     return result?.kind === 'answered' ? result.answer : undefined
   }
 
   async #callEtcd(request: ServerRequest): Promise<boolean> {
+    const life = this.#pickServer()
+    if (life === undefined) return false
+    const result = await this.#paths.call(life, request)
+    if (result.kind === 'failed' && result.code === 'learner-unsupported') this.#learners.add(life)
+    else this.#learners.delete(life)
+    return result.kind === 'answered'
+  }
+
+  /** Avoids a learner while there is another server, as the client of the package moves on from one. */
+  #pickServer(): ServerLife | undefined {
     const life = this.#paths.pickAnyServer()
-    return life !== undefined && (await this.#paths.call(life, request)).kind === 'answered'
+    if (life === undefined || !this.#learners.has(life)) return life
+    return this.#cluster.etcdServers.find((other) => !this.#learners.has(other)) ?? life
   }
 }

@@ -105,7 +105,12 @@ export class EtcdClient {
   unary({ path, message, token }: UnaryCall, terms: CallTerms): Promise<Uint8Array> {
     const metadata = token === undefined ? noMetadata : new Map([['token', token]])
     return this.#call(
-      { path, kind: /\/(Range|Authenticate)$/.test(path) ? 'read' : 'write', message, metadata },
+      {
+        path,
+        kind: /\/(Range|Authenticate|Describe|List)$/.test(path) ? 'read' : 'write',
+        message,
+        metadata,
+      },
       terms,
     )
   }
