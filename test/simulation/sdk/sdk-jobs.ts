@@ -31,8 +31,10 @@ export class SdkJobs implements SdkFeature {
     return this.#load.prepare(program)
   }
 
-  settle(program: SdkProgram): Promise<string | undefined> {
-    return this.#load.settle(program)
+  async settle(program: SdkProgram): Promise<string | undefined> {
+    const left = await this.#load.settle(program)
+    if (left !== undefined) this.#run.outrunJumps()
+    return left
   }
 
   async #add(program: SdkProgram): Promise<void> {

@@ -15,6 +15,7 @@ const absencesMs = [300, 2_000, 12_000]
 const pauseMsMax = 8_000
 /** The lock of a job, the longest job and the backlog, after an absence that began with the last fault. */
 const settleMs = 110_000
+const hourMs = 3_600_000
 
 /** Programs that use the SDK, and their faults. Their brokers lag, and their responses are late or lost. */
 export class SdkLoad {
@@ -49,6 +50,10 @@ export class SdkLoad {
       history: this.history,
       isCalm: () => this.#isCalm,
       cutOff: (program, durationMs) => this.#cutOff(program, durationMs),
+      outrunJumps: () => {
+        if (cluster.options.faults.includes('wallJump'))
+          for (const { machine } of cluster.nodes) machine.clock.jumpWall(hourMs)
+      },
       report: (promise, facts) => void this.violations.push({ promise, facts }),
     }
     this.#features = random.chance(0.5) ? [new SdkTopics(run), new SdkJobs(run)] : [new SdkTopics(run)]

@@ -123,5 +123,7 @@ export interface SdkRun {
   isCalm(): boolean
   /** No request of the program reaches a node for this time. */
   cutOff(program: Pick<SdkProgram, 'name'>, durationMs: number): void
+  /** Sets all wall clocks forward, in a run in which they have jumped. A delay can outlast the run after a jump back. */
+  outrunJumps(): void
   report(promise: string, facts: string): void
 }
