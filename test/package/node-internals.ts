@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import type { Logger } from '../../src/base/io/index.ts'
 import { trustIntermediates } from '../../src/base/platform/certificate-trust.ts'
+import { inlineMore } from '../../src/base/platform/compiler.ts'
 import { shareReads } from '../../src/base/platform/shared-reads.ts'
 import { createMemoryGauge } from '../../src/server/gauges/memory-gauge.ts'
 
@@ -21,6 +22,7 @@ await once(socket.resume(), 'close')
 assert.equal(received.join(''), 'ping')
 
 // V8 reports an unknown flag on standard error.
+inlineMore()
 const gauge = createMemoryGauge(1, { ownsProcess: true })
 gauge.measure()
 await gauge.collect()

@@ -13,8 +13,8 @@
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `gathered-reads`, `flush-queue`,
  * `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`; `time`, `entropy`, `stream-logger`,
- * `readable-log`, `text-files`, `byte-order-mark`, `password-file`, `open-files`, `scratch-directory`, `missing-internals`.
- * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
+ * `readable-log`, `text-files`, `byte-order-mark`, `password-file`, `open-files`, `scratch-directory`, `missing-internals`,
+ * `compiler`. The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
  *
@@ -23,6 +23,7 @@
  */
 export type { CertificateOptions, KeyPair } from '../x509/index.ts'
 export { createCertificate, isValidFor } from './certificate.ts'
+export { inlineMore } from './compiler.ts'
 export { createNodeDatagrams } from './datagrams.ts'
 export { ballastName, type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
 export { confirmOwnership, createNodeDisk } from './disk.ts'
