@@ -41,6 +41,36 @@ test('requests are the same, however their bytes are cut', () => {
   }
 })
 
+test('an argument that resembles one of the request before keeps its own bytes', () => {
+  const random = new SeededRandom(2)
+  const word = (): string =>
+    Array.from({ length: random.between(0, 4) }, () => random.pick(['a', 'b'])).join('')
+  const requests = Array.from({ length: 3_000 }, () => [
+    ...Array.from({ length: random.between(1, 4) }, word),
+    ...(random.chance(0.05) ? ['x'.repeat(600)] : []),
+  ])
+  const [text, reader, chunk] = [
+    requests.map((args) => sent(...args)).join(''),
+    new RequestReader(limits),
+    new Uint8Array(200),
+  ]
+  const found: (readonly string[])[] = []
+  // All chunks share one buffer, and some wait behind the ones before.
+  for (let at = 0; at < text.length;) {
+    const bytes = bytesFromLatin1(text.slice(at, at + random.between(1, chunk.length)))
+    at += bytes.length
+    chunk.set(bytes)
+    reader.push(chunk.subarray(0, bytes.length))
+    for (let left = at < text.length ? random.between(0, 12) : requests.length; left > 0; left--) {
+      const args = reader.next()
+      if (args !== undefined) found.push(args)
+      if (random.chance(0.2)) reader.keep()
+    }
+    reader.keep()
+  }
+  assert.equal(JSON.stringify(found), JSON.stringify(requests))
+})
+
 test('after `keep`, a chunk may be overwritten', () => {
   const reader = new RequestReader(limits)
   const chunk = bytesFromLatin1(`${sent('GET', 'a')}${sent('GET', 'b')}*2\r\n$3\r\nGE`)
