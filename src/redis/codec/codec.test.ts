@@ -64,11 +64,18 @@ test('an argument that resembles one of the request before keeps its own bytes',
     for (let left = at < text.length ? random.between(0, 12) : requests.length; left > 0; left--) {
       const args = reader.next()
       if (args !== undefined) found.push(args)
-      if (random.chance(0.2)) reader.keep()
     }
     reader.keep()
   }
   assert.equal(JSON.stringify(found), JSON.stringify(requests))
+})
+
+test('the copy that `keep` makes is not taken for the request before', () => {
+  const reader = new RequestReader(limits)
+  reader.push(bytesFromLatin1(sent('GET', 'a') + sent('GET', 'b')))
+  reader.next()
+  reader.keep()
+  assert.deepEqual(reader.next(), ['GET', 'b'])
 })
 
 test('after `keep`, a chunk may be overwritten', () => {
