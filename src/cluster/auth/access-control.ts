@@ -1,5 +1,5 @@
 import { type LeaseId, printableBytes, QuorateError } from '../../base/util/index.ts'
-import type { CatalogReads } from '../catalog/index.ts'
+import type { CatalogEntry, CatalogReads } from '../catalog/index.ts'
 import {
   type AccessEntry,
   accessName,
@@ -46,7 +46,7 @@ const unreadable: AccessEntry = { isEnabled: true, revision: Number.MAX_SAFE_INT
  */
 export class AccessControl {
   readonly #catalog: CatalogReads
-  #version = 0
+  #entry: CatalogEntry | undefined
   #access = neverHadUsers
   /** The highest change count at which access control is known to have been on. */
   #enabledCount = 0
@@ -92,8 +92,7 @@ export class AccessControl {
 
   /** Grows with each change of users, roles or permissions. It is the version of the catalog entry `access`; 0 without one. */
   get version(): number {
-    this.#current()
-    return this.#version
+    return this.#catalog.get(accessName)?.version ?? 0
   }
 
   user(name: string): UserEntry | undefined {
@@ -148,9 +147,9 @@ export class AccessControl {
 
   #current(): AccessEntry {
     const entry = this.#catalog.get(accessName)
-    const version = entry?.version ?? 0
-    if (version !== this.#version) {
-      this.#version = version
+    // An equal version proves nothing on a data member: the survivor of a forced new cluster may use it again.
+    if (entry !== this.#entry) {
+      this.#entry = entry
       this.#access = entry === undefined ? neverHadUsers : (decodeAccess(entry.value) ?? unreadable)
       this.#users.clear()
     }
