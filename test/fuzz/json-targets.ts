@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
 import { type SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import { decodeAccess, decodeRole, decodeUser } from '../../src/cluster/auth/entries.ts'
-import { decodeCoreMembers, positionOfCoreMembers } from '../../src/cluster/nodes/core-members.ts'
+import { decodeCoreMembers } from '../../src/cluster/nodes/core-members.ts'
 import { decodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
-import { decodeAddress } from '../../src/cluster/nodes/member-address.ts'
+import { describeNode } from '../../src/cluster/nodes/descriptions.ts'
 import { contentLines, decodeManifest, type Manifest } from '../../src/server/backup/files/manifest.ts'
 import type { MemberReport } from '../../src/server/console/index.ts'
+import { positionOfOldMembers } from '../../src/server/migrations/member-entries.ts'
 import { decodeHistory } from '../../src/server/monitor/history-reports.ts'
 import { decodeReport } from '../../src/server/monitor/member-reports.ts'
 import type { FuzzTarget } from './target.ts'
@@ -61,9 +62,12 @@ export function jsonTargets(): FuzzTarget[] {
   const access = { isEnabled: true, revision: 3, tokenKey: 'a2V5' }
   const role = { permissions: [{ type: 'read', key: 'YQ==', rangeEnd: 'Yg==' }] }
   return [
-    jsonTarget('member.address', [member], { read: decodeAddress }),
+    jsonTarget('member.address', [member, { ...member, description: '{}' }], {
+      read: describeNode.request.decode,
+      refusals: ['frame-malformed'],
+    }),
     jsonTarget('catalog.members', [coreMembers, dataMembers], {
-      read: (input) => [positionOfCoreMembers(input), decodeCoreMembers(input), decodeDataMembers(input)],
+      read: (input) => [positionOfOldMembers(input), decodeCoreMembers(input), decodeDataMembers(input)],
       // Each comparison with NaN is false, so such a copy would replace any other.
       judge: ([{ term, index }]: [{ term: number; index: number }]) =>
         Number.isFinite(term + index) ? undefined : `has the position ${term}/${index}`,

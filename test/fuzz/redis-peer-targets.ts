@@ -1,7 +1,7 @@
 // What members send each other about Redis data, and what they store of it.
 
 import { ByteReader, ByteWriter, concatBytes } from '../../src/base/util/index.ts'
-import { decodeCoreMembers, encodeCoreMembers, withPosition } from '../../src/cluster/nodes/core-members.ts'
+import { decodeCoreMembers, encodeCoreMembers } from '../../src/cluster/nodes/core-members.ts'
 import { decodeDataMembers, encodeDataMembers } from '../../src/cluster/nodes/data-members.ts'
 import { HybridClock } from '../../src/redis/clocks/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
@@ -71,15 +71,12 @@ export function redisPeerTargets(): FuzzTarget[] {
     {
       name: 'redis.core-members',
       seeds: [
-        withPosition(
-          encodeCoreMembers({
-            ids: [5n],
-            removed: [6n],
-            clusterVersion: 4,
-            members: [{ id: 5n, peerUrls, name: 'a', clientUrls: [], isLearner: false, directoryId: 0n }],
-          }),
-          { term: 3, index: 812 },
-        ),
+        encodeCoreMembers({
+          ids: [5n],
+          removed: [6n],
+          clusterVersion: 4,
+          members: [{ id: 5n, peerUrls, name: 'a', clientUrls: [], isLearner: false, directoryId: 0n }],
+        }),
       ],
       read: decodeCoreMembers,
       refusals,

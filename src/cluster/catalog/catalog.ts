@@ -46,8 +46,7 @@ export class Catalog implements CatalogReads {
   }
 
   /**
-   * Resolves when the reads show every change that was committed before the call. Outside the core, it asks the core. A data
-   * member sees only the entries that it copies.
+   * Resolves when the reads show every change that was committed before the call. Outside the core, it asks the core.
    * Errors: those of a read barrier.
    */
   async confirm(timeoutMs: number): Promise<ConfirmedCatalog> {

@@ -1,24 +1,27 @@
 import { type BackoffPolicy, backoffMs, type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { CatalogCopy } from './copy.ts'
 import type { CoreCalls } from './core-calls.ts'
-import { confirmCatalog, pollFeed, pollWaitMs, type Stamp, type Update } from './messages.ts'
-
-/** The copy that a client keeps up to date. */
-export interface FeedTarget {
-  /** Returns the state of the copy, which the next poll reports to the core. `members` is the value of `membersEntryName`. */
-  known(): { readonly stamp: Stamp; readonly members: Uint8Array | undefined }
-  /** Whether the readers of the copy see everything up to `stamp`. */
-  hasReached(stamp: Stamp): boolean
-  /** Gets the response to each poll. The next poll waits for it. */
-  accept(update: Update): Promise<void>
-  pollFailed?(error: QuorateError): void
-}
+import {
+  confirmCatalog,
+  hasReached,
+  membersEntryName,
+  pollFeed,
+  pollWaitMs,
+  type Stamp,
+  type Update,
+} from './messages.ts'
 
 interface FeedClientOptions {
   readonly time: Time
   readonly logger: Logger
   readonly core: CoreCalls
-  /** Gets an error of the target, after which the client has stopped. */
+  readonly copy: Pick<CatalogCopy, 'stamp' | 'get'>
+  /** Whether the polls name the position of the copy, which stops a core that has lost that position. */
+  readonly guardsCore: boolean
+  /** Gets the response to each poll. The next poll waits for it. */
+  accept(update: Update): Promise<void>
+  /** Gets an error of `accept`, after which the client has stopped. */
   failed(error: unknown): void
 }
 
@@ -33,18 +36,18 @@ interface Waiter {
  */
 const pollTimeouts: BackoffPolicy = { firstMs: pollWaitMs + 1_000, maxMs: 16_000 }
 const retryMs = 100
+/** No core is behind this position, so only the digest of a poll with it counts. */
+const earliestPosition = { term: 0, index: 1 }
 
 /** On a node outside the core: asks the core for changes, and lets callers wait for them. */
 export class FeedClient {
   readonly #options: FeedClientOptions
-  readonly #target: FeedTarget
   readonly #waiters = new Set<Waiter>()
   #running: Promise<void> | undefined
   #isStopped = false
 
-  constructor(options: FeedClientOptions, target: FeedTarget) {
+  constructor(options: FeedClientOptions) {
     this.#options = options
-    this.#target = target
   }
 
   start(): void {
@@ -60,7 +63,7 @@ export class FeedClient {
     for (const waiter of this.#waiters) waiter.end(stoppedError())
   }
 
-  /** Resolves when the target has every change that was committed before the call. Errors: those of `CoreCalls.call`. */
+  /** Resolves when the copy has every change that was committed before the call. Errors: those of `CoreCalls.call`. */
   async confirm(timeoutMs: number): Promise<void> {
     const { core, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
@@ -69,13 +72,13 @@ export class FeedClient {
   }
 
   /**
-   * Resolves when the target has everything up to `stamp`. Errors: `timeout`, `stopped`. The waiters need no limit of their own,
+   * Resolves when the copy has everything up to `stamp`. Errors: `timeout`, `stopped`. The waiters need no limit of their own,
    * because the limit of pending RPCs slows down their callers.
    */
   async reach(stamp: Stamp, endMs: number): Promise<void> {
-    const { time } = this.#options
+    const { time, copy } = this.#options
     if (this.#isStopped) throw stoppedError()
-    if (this.#target.hasReached(stamp)) return
+    if (hasReached(copy.stamp, stamp)) return
     await new Promise<void>((resolve, reject) => {
       const waiter: Waiter = {
         stamp,
@@ -94,12 +97,11 @@ export class FeedClient {
   }
 
   async #run(): Promise<void> {
-    const { time, logger, core } = this.#options
-    const target = this.#target
+    const { time, logger, core, copy, guardsCore, accept } = this.#options
     let timeoutCount = 0
     while (!this.#isStopped) {
-      const { stamp, members = emptyBytes } = target.known()
-      const poll = { stamp, membersChecksum: crc32c(members) }
+      const stamp = guardsCore || copy.stamp.index === 0 ? copy.stamp : { ...copy.stamp, ...earliestPosition }
+      const poll = { stamp, membersChecksum: crc32c(copy.get(membersEntryName)?.value ?? emptyBytes) }
       let update: Update
       try {
         update = await core.once(pollFeed, poll, backoffMs(pollTimeouts, timeoutCount))
@@ -108,13 +110,12 @@ export class FeedClient {
         if (!isQuorateError(error)) throw error
         if (error.code === 'timeout') timeoutCount++
         logger.log('debug', 'catalog-not-fed', { cause: error.message })
-        target.pollFailed?.(error)
         await sleep(time, retryMs)
         continue
       }
       if (this.#isStopped) return
-      await target.accept(update)
-      for (const waiter of this.#waiters) if (target.hasReached(waiter.stamp)) waiter.end()
+      await accept(update)
+      for (const waiter of this.#waiters) if (hasReached(copy.stamp, waiter.stamp)) waiter.end()
     }
   }
 }

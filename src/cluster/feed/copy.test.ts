@@ -20,7 +20,8 @@ async function create(seed = 1) {
   await disk.makeDirectory('/data')
   return {
     disk,
-    open: () => CatalogCopy.open({ disk: disk.mount(), logger: silentLogger, dataDirectory: '/data' }),
+    open: () =>
+      CatalogCopy.open({ disk: disk.mount(), logger: silentLogger, dataDirectory: '/data', hasRoles: true }),
   }
 }
 

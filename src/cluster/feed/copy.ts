@@ -1,5 +1,5 @@
 import type { Disk, Logger } from '../../base/io/index.ts'
-import { ByteReader, ByteWriter, crc32c, isQuorateError } from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, crc32c, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { CatalogEntry, CatalogReads } from '../catalog/index.ts'
 import { EntrySet } from './entry-set.ts'
 import { decodeUpdate, encodeUpdate, type Stamp, type Update } from './messages.ts'
@@ -15,11 +15,16 @@ interface CopyOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly dataDirectory: string
+  readonly hasRoles: boolean
 }
 
 type Listener = (names: ReadonlySet<string> | undefined) => void
 
-const fileName = 'catalog-copy'
+/**
+ * The name of the file tells whether the directory may hold groups, also to 0.3.0. A node that gets roles begins a new copy,
+ * because the one that it had without roles is not fit to guard the core.
+ */
+const fileNames = { withRoles: 'catalog-copy', withoutRoles: 'member-catalog-copy' } as const
 const formatVersion = 1
 const recordHeadBytes = 8
 const rewriteBytesMin = 1024 * 1024
@@ -28,6 +33,7 @@ export class CatalogCopy implements CatalogReads {
   /** The state of the core that this copy equals. Index 0: there is no copy yet. */
   stamp: Stamp = { term: 0, index: 0, digest: 0n }
   readonly #options: CopyOptions
+  readonly #path: string
   readonly #listeners = new Set<Listener>()
   #entries = new EntrySet()
   /** The end of the file. Undefined: it must be written anew. */
@@ -35,17 +41,29 @@ export class CatalogCopy implements CatalogReads {
 
   /** Opens the copy. A damaged file is no error, because the core can send everything again. Errors: those of the disk. */
   static async open(options: CopyOptions): Promise<CatalogCopy> {
+    const { disk, dataDirectory, hasRoles } = options
     const copy = new CatalogCopy(options)
-    if (await CatalogCopy.exists(options)) await copy.#load()
+    if (!(await disk.exists(copy.#path))) return copy
+    await copy.#load()
+    if (hasRoles) await disk.remove(`${dataDirectory}/${fileNames.withoutRoles}`)
     return copy
   }
 
-  static exists({ disk, dataDirectory }: Omit<CopyOptions, 'logger'>): Promise<boolean> {
-    return disk.exists(`${dataDirectory}/${fileName}`)
+  /** Error `data-wrong-cluster`: a node without roles is started in the directory of one with roles. */
+  static async checkRoles({ disk, dataDirectory, hasRoles }: Omit<CopyOptions, 'logger'>): Promise<void> {
+    if (hasRoles || !(await disk.exists(`${dataDirectory}/${fileNames.withRoles}`))) return
+    const text = `${dataDirectory} belongs to a data node: start it with --roles`
+    throw new QuorateError('data-wrong-cluster', text)
   }
 
   private constructor(options: CopyOptions) {
     this.#options = options
+    this.#path = `${options.dataDirectory}/${options.hasRoles ? fileNames.withRoles : fileNames.withoutRoles}`
+  }
+
+  /** Whether the file is intact and has all entries. A full disk can prevent that. */
+  get isStored(): boolean {
+    return this.#fileBytes !== undefined
   }
 
   get(name: string): CatalogEntry | undefined {
@@ -89,7 +107,7 @@ export class CatalogCopy implements CatalogReads {
 
   async #store(update: Update): Promise<void> {
     const { disk, dataDirectory } = this.#options
-    const path = `${dataDirectory}/${fileName}`
+    const path = this.#path
     const end = this.#fileBytes
     this.#fileBytes = undefined
     if (end !== undefined && !update.isWhole && end < 2 * this.#entries.bytes + rewriteBytesMin) {
@@ -111,8 +129,8 @@ export class CatalogCopy implements CatalogReads {
   }
 
   async #load(): Promise<void> {
-    const { disk, logger, dataDirectory } = this.#options
-    const file = await disk.open(`${dataDirectory}/${fileName}`, { create: false })
+    const { disk, logger } = this.#options
+    const file = await disk.open(this.#path, { create: false })
     const bytes = new Uint8Array(await file.size())
     await file.read(0, bytes).finally(() => file.close())
     const [version = formatVersion] = bytes

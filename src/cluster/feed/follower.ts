@@ -1,18 +1,11 @@
-import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { type BackoffPolicy, backoffMs, type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { Catalog, type CatalogChange, type CommitOptions } from '../catalog/index.ts'
 import { FeedClient } from './client.ts'
 import type { CatalogCopy } from './copy.ts'
 import type { CoreCalls } from './core-calls.ts'
 import { forgottenOf, recoveryEntryName } from './lineage.ts'
-import {
-  commitToCatalog,
-  hasReached,
-  isBefore,
-  membersEntryName,
-  reportAhead,
-  type Update,
-} from './messages.ts'
+import { commitToCatalog, isBefore, reportAhead, type Update } from './messages.ts'
 
 interface FeedFollowerOptions {
   readonly time: Time
@@ -20,12 +13,19 @@ interface FeedFollowerOptions {
   readonly copy: CatalogCopy
   readonly core: CoreCalls
   readonly name: string
+  /**
+   * Whether a core that has gone back in time must stop. If false, the copy waits until the core is at a later position, and is
+   * then replaced, whatever the core has forgotten.
+   */
+  readonly guardsCore: boolean
   /** Runs before an update is stored. `entryAfter` gives the value that an entry will have. An error ends the node. */
   beforeUpdate(entryAfter: (name: string) => Uint8Array | undefined): Promise<void>
   failed(error: unknown): void
 }
 
 const refusalPauseMs = 1_000
+/** The pauses after updates that are older than the copy. Each may be a full copy, and a core can stay behind for long. */
+const olderPauses: BackoffPolicy = { firstMs: 100, maxMs: 2_000 }
 
 /** On a data node: keeps the copy up to date, and makes a `Catalog` of it. */
 export class FeedFollower {
@@ -33,15 +33,12 @@ export class FeedFollower {
   readonly #options: FeedFollowerOptions
   readonly #client: FeedClient
   #storing: Promise<unknown> | undefined
+  #olderCount = 0
 
   constructor(options: FeedFollowerOptions) {
     const { copy } = options
     this.#options = options
-    this.#client = new FeedClient(options, {
-      known: () => ({ stamp: copy.stamp, members: copy.get(membersEntryName)?.value }),
-      hasReached: (stamp) => hasReached(copy.stamp, stamp),
-      accept: (update) => this.#receive(update),
-    })
+    this.#client = new FeedClient({ ...options, accept: (update) => this.#receive(update) })
     this.catalog = new Catalog(
       {
         applied: copy,
@@ -63,6 +60,13 @@ export class FeedFollower {
   }
 
   async #receive(update: Update): Promise<void> {
+    const { copy, core, time, guardsCore } = this.#options
+    if (!guardsCore && isBefore(update.stamp, copy.stamp)) {
+      // The core node could not tell from the poll that it is behind. Another one may have caught up.
+      core.skip()
+      return await sleep(time, backoffMs(olderPauses, this.#olderCount++))
+    }
+    this.#olderCount = 0
     const accepting = this.#accept(update)
     this.#storing = accepting
     const forgotten = await accepting
@@ -74,7 +78,7 @@ export class FeedFollower {
    * forgotten.
    */
   async #accept(update: Update): Promise<string | undefined> {
-    const { copy, beforeUpdate } = this.#options
+    const { copy, beforeUpdate, guardsCore } = this.#options
     const changes = update.commits.flat()
     if (changes.length > 0) {
       await beforeUpdate((name) => {
@@ -83,7 +87,7 @@ export class FeedFollower {
       })
     }
     // Only a full copy needs this check. Any other update begins at the digest of this copy, and so continues it.
-    if (update.isWhole) {
+    if (update.isWhole && guardsCore) {
       const recovery = changes.find(({ name }) => name === recoveryEntryName)?.value
       const own = { stamp: copy.stamp, entries: copy.entries('') }
       const forgotten = forgottenOf(own, { stamp: update.stamp, entries: changes }, recovery)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
+import { WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { clusterVersionMax, createConsistentCore } from '../../etcd/mvcc/index.ts'
@@ -80,6 +81,22 @@ test('a data node that is down holds the cluster version back, unless its record
   assert.equal(await isRaisedSoon(), false)
   await recordUpgrade('d2')
   assert.equal(await isRaisedSoon(), true)
+})
+
+test('a data member that is down does not hold the cluster version back, and returns with its older build', async () => {
+  const cluster = new WiredCluster(1)
+  const [voter, member] = [cluster.node(0), cluster.plan('m1', ['--join=http://n1:2380'])]
+  await cluster.startAll()
+  for (const node of cluster.nodes) cluster.crash(node)
+  cluster.overrides = {
+    createCore: (backend) =>
+      Object.assign(createConsistentCore({ store: createStore(backend) }), { commandVersion: next }),
+  }
+  await cluster.scheduler.complete(cluster.start(voter))
+  await cluster.until(() => voter.wired?.cluster.nodes.clusterVersion === next, 'the version rises')
+  cluster.overrides = undefined
+  await cluster.startAll()
+  await cluster.until(() => member.wired?.cluster.nodes.clusterVersion === next, 'the member hears of it')
 })
 
 test('a data node of a release before 0.3.0 cannot join, and learns why', async () => {

@@ -7,20 +7,18 @@ import {
   withoutRepeats,
 } from '../../base/io/index.ts'
 import { formatId, noNode, QuorateError } from '../../base/util/index.ts'
-import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
-import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
+import { type CatalogCopy, type CoreCalls, FeedSource } from '../feed/index.ts'
 import { GossipMember, Liveness, listContacts } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { bytesCodec, callNode, type Method, NodeRpc, PiecedRpc, rpcKinds, serve } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
-import type { CopyOptions } from './catalog-copy.ts'
 import { ClusterVersion } from './cluster-version.ts'
 import { encodeCoreMembers } from './core-members.ts'
-import { DataNode, serveDescriptions } from './data-node.ts'
-import { serveAddresses } from './member-address.ts'
-import { MemberCatalog } from './member-catalog.ts'
+import { DataNode } from './data-node.ts'
+import { serveDescriptions } from './descriptions.ts'
 import { processEntry } from './members-view.ts'
 import { type NodeDescription, type NodeRole, recordChanges } from './node-records.ts'
 import { NodeTable } from './node-table.ts'
@@ -40,7 +38,7 @@ const exchangeGossip: Method<'node', Uint8Array, Uint8Array> = {
   response: bytesCodec,
 }
 
-export interface ClusterOptions extends CopyOptions, ProcessOptions {
+export interface ClusterOptions extends ProcessOptions {
   /** The state machine of this node's group 0. */
   readonly applied: {
     readonly appliedTerm: number
@@ -54,7 +52,7 @@ export interface ClusterOptions extends CopyOptions, ProcessOptions {
   readonly node: QuorateNode<unknown>
   /** The catalog of this node's own group 0. */
   readonly catalog: Catalog
-  /** The copy of the core's catalog. Only a data node has one. */
+  /** The copy of the core's catalog. Every node that has joined has one, and no other. */
   readonly copy?: CatalogCopy | undefined
   readonly dataDirectory: string
   readonly name: string
@@ -71,8 +69,6 @@ export interface ClusterOptions extends CopyOptions, ProcessOptions {
   readonly commit?: string | undefined
   /** Decides which side of a network partition goes on. The other side has `Liveness.isCutOff`. */
   readonly splitRule: SplitRule
-  /** The node has joined, with or without roles. */
-  readonly isDataMember: boolean
 }
 
 /** The cluster, as one node sees and reaches it. */
@@ -80,7 +76,7 @@ export interface Cluster extends PlacementServices {
   readonly rpc: NodeRpc
   /** The cluster's catalog. Outside the core, the copy that the feed keeps up to date. */
   readonly catalog: Catalog
-  /** The calls to the core. Only a data node has them. */
+  /** The calls to the core, on a data node with roles. One without forwards no etcd calls, and is healthy without the core. */
   readonly coreCalls: CoreCalls | undefined
   readonly nodes: NodeTable
   readonly clusterVersion: ClusterVersion
@@ -89,7 +85,7 @@ export interface Cluster extends PlacementServices {
   readonly gossip: GossipMember
   /**
    * A core node begins to serve copies of the catalog. Any other node waits for its copy, and must serve no client before: it may
-   * have been removed. Call it once. Errors: `no-leader`, `stopped`; on a data node `data-wrong-cluster`, `handshake-refused`.
+   * have been removed. Call it once. Errors: `no-leader`, `stopped`, `data-wrong-cluster`, `handshake-refused`.
    */
   ready(): Promise<void>
   /** Publishes other client URLs than those in the options. */
@@ -98,7 +94,9 @@ export interface Cluster extends PlacementServices {
 }
 
 export function openCluster(given: ClusterOptions): Cluster {
-  const { node, time, logger, entropy, isDataMember, copy, roles, zone, host = '' } = given
+  const { node, time, logger, entropy, copy, roles, zone, host = '' } = given
+  const isDataMember = copy !== undefined
+  const hasRoles = roles !== undefined
   const self = node.group.nodeId
   const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
   const rpc = new NodeRpc(pieced)
@@ -112,10 +110,10 @@ export function openCluster(given: ClusterOptions): Cluster {
     versionMax: isDataMember ? versionMax : undefined,
     ...processFields(given),
   })
-  const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
-  const member = isDataMember && dataNode === undefined ? memberCatalogOf(given, rpc) : undefined
-  const { catalog } = dataNode ?? member ?? given
-  const options = { ...given, catalog }
+  const seed = Number(self % 1_000n)
+  const dataNode = copy && new DataNode({ ...given, rpc, copy, hasRoles, description, seed })
+  const { catalog } = dataNode ?? given
+  const options = { ...given, catalog, isDataMember }
   const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
@@ -125,7 +123,7 @@ export function openCluster(given: ClusterOptions): Cluster {
   const record = new OwnRecord({
     time,
     logger: withoutRepeats(logger, time),
-    isPublished: () => dataNode?.isPublished() ?? (isDataMember || changes().length === 0),
+    isPublished: () => dataNode?.isPublished() ?? changes().length === 0,
     async publish() {
       if (dataNode !== undefined) return await dataNode.publish()
       await catalog.update(publishTimeoutMs, () => ({ changes: changes(), value: undefined }))
@@ -137,14 +135,13 @@ export function openCluster(given: ClusterOptions): Cluster {
     ...placement,
     rpc,
     catalog,
-    coreCalls: dataNode?.core,
+    coreCalls: hasRoles ? dataNode?.core : undefined,
     nodes,
     clusterVersion,
     liveness,
     gossip,
     async ready() {
       if (dataNode !== undefined) await dataNode.ready()
-      else if (member !== undefined) await member.ready()
       else {
         source = serveJoinedNodes(options, rpc, nodes)
         await clusterVersion.start((error) => node.fail(error))
@@ -159,7 +156,6 @@ export function openCluster(given: ClusterOptions): Cluster {
       record.check()
     },
     async stop() {
-      member?.stop()
       record.stop()
       clusterVersion.stop()
       source?.wake()
@@ -173,16 +169,8 @@ export function openCluster(given: ClusterOptions): Cluster {
   }
 }
 
-function memberCatalogOf(options: ClusterOptions, rpc: NodeRpc): MemberCatalog {
-  const { node, name, peerUrls } = options
-  const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }
-  return new MemberCatalog({ ...options, self, core: new CoreCalls({ ...options, rpc, seed: 0 }) })
-}
-
 function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTable): FeedSource {
-  const { node, time, logger } = options
-  // Repeats are demoted, because a data member with the address of another one would cause the same warning every second.
-  serveAddresses(rpc, nodes, withoutRepeats(logger, time))
+  const { node } = options
   serveDescriptions(rpc, nodes)
   const source = new FeedSource({
     ...options,

@@ -1,7 +1,6 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
 import { arrayOf, countOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
-import type { LogPosition } from '../feed/index.ts'
 
 /** The members of group 0. Nodes that have joined get them as JSON. */
 export interface CoreMembers extends MemberIds {
@@ -36,11 +35,6 @@ export function encodeCoreMembers(core: CoreMembers): Uint8Array {
   return utf8Encode(JSON.stringify(core, (_, value) => (typeof value === 'bigint' ? formatId(value) : value)))
 }
 
-/** Adds a log position to the encoded members. A data member stores that entry with the position of its copy. */
-export function withPosition(value: Uint8Array | undefined, { term, index }: LogPosition): Uint8Array {
-  return utf8Encode(JSON.stringify({ term, index, ...objectOf(value) }))
-}
-
 export function decodeCoreMembers(value: Uint8Array): CoreMembers {
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member) => {
@@ -60,10 +54,4 @@ export function decodeCoreMembers(value: Uint8Array): CoreMembers {
     members,
     clusterVersion: countOf(json.clusterVersion),
   }
-}
-
-/** The position at which the entry was made. A missing entry is before all others. */
-export function positionOfCoreMembers(value: Uint8Array | undefined): LogPosition {
-  const { term, index } = objectOf(value)
-  return { term: countOf(term), index: countOf(index) }
 }

@@ -1,8 +1,8 @@
-import { formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import { normalizeUrl } from '../../replication/groups/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 
-/** A node without a replica of group 0. With roles it is a data node, else a data member. */
+/** A data node, with or without roles, as the list names it. */
 export interface DataMember {
   readonly id: NodeId
   readonly name: string
@@ -102,22 +102,4 @@ export function isSameToken(given: string | undefined, wanted: string | undefine
   let difference = given.length ^ wanted.length
   for (let i = 0; i < wanted.length; i++) difference |= wanted.charCodeAt(i) ^ given.charCodeAt(i)
   return difference === 0
-}
-
-export function removedError(): QuorateError {
-  return new QuorateError(
-    'member-not-found',
-    'this member was removed from the cluster. You can delete its data.',
-  )
-}
-
-/**
- * Returns the error for a member whose join the survivor of a forced new cluster never saw. It must stop, because no node would
- * replicate its clients' writes.
- */
-export function forgottenError(): QuorateError {
-  const text =
-    'the cluster does not know this member any more: --force-new-cluster was used on a member that had not heard of it. ' +
-    'Add it again with an empty data directory.'
-  return new QuorateError('member-not-found', text)
 }

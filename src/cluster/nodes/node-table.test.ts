@@ -9,6 +9,7 @@ import { catalogOf } from '../../etcd/server/index.ts'
 import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
 import { createMemoryBackend, createStore } from '../../replication/tables/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
+import { CatalogCopy } from '../feed/index.ts'
 import { decodeUpdate, encodeUpdate } from '../feed/messages.ts'
 import { rpcKinds } from '../rpc/index.ts'
 import { type Cluster, membersViewOf, openCluster } from './index.ts'
@@ -77,6 +78,7 @@ class Machines {
     await node.published({ timeoutMs })
     const applied = present(core, 'an open node has its state')
     const catalog = catalogOf(node.group, applied, world.time)
+    const copyOptions = { ...world, logger: silentLogger, dataDirectory: '/data', hasRoles: false }
     const cluster = openCluster({
       ...world,
       logger: silentLogger,
@@ -89,8 +91,7 @@ class Machines {
       zone: `${name}-zone`,
       version: '1',
       splitRule: 'keep-all',
-      isDataMember: via !== undefined,
-      copiedEntries: ['placement'],
+      copy: via === undefined ? undefined : await CatalogCopy.open(copyOptions),
     })
     cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
     node.group.setRpcHandler(async () => utf8Encode('the leader'))
@@ -148,13 +149,8 @@ test('data members join through any member, know the same members and users, and
   )
 
   const user = { name: 'user/ann', value: utf8Encode('{"roles":[]}'), expected: 0 }
-  const others = ['placement', 'topic/a'].map((name) => ({ ...user, name }))
-  await machines.done(core.catalog.commit([user, ...others], { timeoutMs }))
+  await machines.done(core.catalog.commit([user], { timeoutMs }))
   await machines.until('the user is copied', () => two.catalog.get('user/ann') !== undefined)
-  assert.deepEqual(
-    others.map(({ name }) => two.catalog.get(name) !== undefined),
-    [true, false],
-  )
 
   const request = Uint8Array.of(1, rpcKinds.sharedData)
   const call = (from: Running, to: Running): Promise<Uint8Array> =>

@@ -255,7 +255,7 @@ function reach(node: QuorateNode<unknown>, catalogs: readonly Entries[]): void {
   node.peers.reach({ members, removed })
 }
 
-/** Returns the data nodes in a catalog. Data members are left out: they have no roles, and no copy of the catalog. */
+/** Returns the data nodes with roles in a catalog. The others hold no groups, and offer no copy. */
 function dataNodesIn(entries: Entries): readonly DataMember[] {
   const { members } = decodeDataMembers(entries.get(dataMembersName)?.value)
   return members.filter(({ id }) => (decodeRecord(entries.get(recordName(id))?.value).roles?.length ?? 0) > 0)

@@ -18,7 +18,6 @@ export { Placer } from './placer.ts'
 export {
   fixedPlacement,
   placementInCatalog,
-  placementName,
   type StoredPlacement,
   slotHolders,
 } from './stored-placement.ts'

@@ -15,7 +15,7 @@ export interface StoredPlacement {
   follow(changed: () => void): () => void
 }
 
-export const placementName = 'redis-placement'
+const placementName = 'redis-placement'
 const changeTimeoutMs = 5_000
 /**
  * The versions that are written in a term of group 0 begin at the term times this number. The survivor of a forced new cluster
@@ -31,7 +31,7 @@ export const fixedPlacement: StoredPlacement = {
   follow: () => () => undefined,
 }
 
-/** Returns the placement in the catalog. Without `group`, the catalog is a data member's copy, which is only read. */
+/** Returns the placement in the catalog. Without `group`, the catalog is a data node's copy, which is only read. */
 export function placementInCatalog(
   catalog: Catalog,
   group: Pick<Group<unknown>, 'isSettledLeader' | 'term'> | undefined,

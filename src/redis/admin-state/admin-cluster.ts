@@ -48,8 +48,6 @@ export interface AdminCluster {
 interface AdminClusterOptions {
   readonly self: NodeId
   readonly time: Time
-  /** False on a data member, whose catalog is only a copy. */
-  readonly canChangeCatalog: boolean
   readonly catalog: Catalog
   readonly unfinished: Pick<UnfinishedChanges, 'finish'>
   readonly nodes: Pick<NodeTable, 'list'>
@@ -94,7 +92,7 @@ export class CatalogCluster implements AdminCluster {
     this.#method = {
       kind: options.kind ?? rpcKinds.redisAdmin,
       target: 'node',
-      idempotency: ([name]) => (name === 'change-settings' ? 'perishable' : 'once'),
+      idempotency: 'once',
       request: stringsCodec,
       response: stringsCodec,
     }
@@ -112,8 +110,9 @@ export class CatalogCluster implements AdminCluster {
     serve(rpc, this.#method, async (request) => {
       const [name, json = ''] = request
       if (name === 'settings') settings.adopt(decodeSettings(utf8Encode(json)))
+      // Only a data member of 0.3.0 sends this, because it cannot commit to the catalog.
       else if (name === 'change-settings')
-        await this.#commit(
+        await this.changeSettings(
           decodeSettings(utf8Encode(json)).values,
           WriteGuard.ofForwarded(this.#options.time),
         )
@@ -126,19 +125,8 @@ export class CatalogCluster implements AdminCluster {
     return this.#options.catalog.get(unfinishedSettingsName) !== undefined
   }
 
-  async changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
-    if (this.#options.canChangeCatalog) return this.#commit(changes, guard)
-    const request = ['change-settings', JSON.stringify({ values: changes })]
-    for (const id of this.#others()) {
-      await guard?.admit()
-      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
-      guard?.delay()
-    }
-    throw new QuorateError('outcome-unknown', 'no member has confirmed the change')
-  }
-
   async askOthers(request: Strings): Promise<readonly Strings[]> {
-    const responses = await Promise.all(this.#others().map((id) => this.#ask(id, request, askTimeoutMs)))
+    const responses = await Promise.all(this.#others().map((id) => this.#ask(id, request)))
     return responses.filter((response) => response !== undefined)
   }
 
@@ -147,9 +135,8 @@ export class CatalogCluster implements AdminCluster {
     return nodeNumbers([...this.#others(), self]).get(self) ?? 0
   }
 
-  async #commit(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
-    const { time, catalog, canChangeCatalog, unfinished } = this.#options
-    if (!canChangeCatalog) throw new QuorateError('unimplemented', 'a data member cannot change the catalog')
+  async changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
+    const { time, catalog, unfinished } = this.#options
     const endMs = time.monotonicMs() + changeTimeoutMs
     const isLogged = decidesAboutData(changes)
     const marks = isLogged
@@ -180,9 +167,9 @@ export class CatalogCluster implements AdminCluster {
     return nodes.list().ids.filter((id) => id !== self)
   }
 
-  async #ask(id: NodeId, request: Strings, timeoutMs: number): Promise<Strings | undefined> {
+  async #ask(id: NodeId, request: Strings): Promise<Strings | undefined> {
     try {
-      return await callNode(this.#options.rpc, id, this.#method, request, timeoutMs)
+      return await callNode(this.#options.rpc, id, this.#method, request, askTimeoutMs)
     } catch (error) {
       if (isQuorateError(error)) return undefined
       throw error

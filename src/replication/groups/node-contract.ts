@@ -47,6 +47,8 @@ export interface QuorateNode<Result> {
   readonly memberIds: MemberIds
   /** The data directory was created for a member of a running cluster. */
   readonly hasJoined: boolean
+  /** Whether the node has stopped or failed. */
+  readonly isStopped: boolean
   /** This start could not use the store of group 0, so its state may be older than before, or missing. */
   readonly isStateRebuilt: boolean
   /** Parts of the status of group 0 that are cheap to read. */

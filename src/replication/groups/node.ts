@@ -248,6 +248,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return present(this.#defragmenter, 'an open node has a store').run()
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
   get isDiskFull(): boolean {
     return this.#host.disk.hasStoppedReplica
   }

@@ -110,7 +110,7 @@ export function createClientServer(
   })
   let routeOf = (path: string): JsonRoute | undefined =>
     path.startsWith('/v3/topics/') ? starting : undefined
-  const servesEtcd = !isDataMember || wired.isDataNode
+  const servesEtcd = !wired.servesOnlyRedis
   const gateway =
     config.hasGateway && servesEtcd
       ? new Gateway({

@@ -40,8 +40,7 @@ export class SchemaRegistry {
 
   /** Serves the registry below its path, and everything else with `other`. */
   before(other: HttpHandler): HttpHandler {
-    const { isDataMember, isDataNode } = this.#parts.wired
-    if (!this.#config.hasGateway || (isDataMember && !isDataNode)) return other
+    if (!this.#config.hasGateway || this.#parts.wired.servesOnlyRedis) return other
     return (request, response) => {
       const { url = '' } = request
       const isOwn =

@@ -6,6 +6,7 @@
  * | --------------------- | ----------------- | --------------------------------------------------- |
  * | 0.2.0 and older       | `store-checksums` | at the start, before the node loads its store       |
  * | 0.3.0 and older       | `pattern-roles`   | at a voter, before it serves and when users change  |
+ * | 0.3.0 and older       | `member-entries`  | at a data member, before it serves                  |
  * | 0.3.0 and older       | `job-queues`      | at the leader, from cluster version 7 on            |
  *
  * Invariants
@@ -19,6 +20,7 @@
  * Old data that is only read needs no migration. Its decoder is beside the current one: see docs/internals/formats.
  */
 export { JobQueueMigration } from './job-queues.ts'
+export { moveMemberEntries } from './member-entries.ts'
 export { oldQueueNamedBy, oldTopicSettings, topicsOf as oldTopicsOf } from './old-job-records.ts'
 export { PatternRoleMigration } from './pattern-roles.ts'
 export { addStoreChecksums } from './store-checksums.ts'

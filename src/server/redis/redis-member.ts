@@ -95,8 +95,7 @@ export async function serveRedis(
     { ...parts, time, logger },
     changesOfSettings(parts.catalog, parts.calls),
   )
-  const canChangeCatalog = !parts.isDataMember || parts.coreCalls !== undefined
-  const admin = { ...parts, self, time, unfinished, canChangeCatalog }
+  const admin = { ...parts, self, time, unfinished }
   const clusterServer = new RedisServer({
     ...common,
     adminCluster: new CatalogCluster({ ...admin, kind: rpcKinds.shardAdmin }),

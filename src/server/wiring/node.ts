@@ -21,17 +21,13 @@ import {
   type TransactRecords,
 } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
-import { settingsName } from '../../redis/admin-state/index.ts'
-import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { deferDrain } from '../../redis-leaderless/service/index.ts'
-import { groupEntryName } from '../../redis-raft/service/index.ts'
 import { Scrubber } from '../../replication/scrub/index.ts'
 import { IncrementSource } from '../backup/increments/index.ts'
 import { BackupSchedule, type RunBackup } from '../backup/schedule/index.ts'
 import { Degradation } from '../degradation/index.ts'
-import { PatternRoleMigration } from '../migrations/index.ts'
+import { moveMemberEntries, PatternRoleMigration } from '../migrations/index.ts'
 import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
-import { modeRecordName } from '../redis-mode/index.ts'
 import { AutoCompaction } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
@@ -104,8 +100,8 @@ export class WiredNode implements GroupZero {
   readonly transact: TransactRecords
   /** Whether the node has joined with --join, with or without roles. Its group 0 is then private. */
   readonly isDataMember: boolean
-  /** Whether the node has joined with roles. */
-  readonly isDataNode: boolean
+  /** Whether the node has joined without roles. It then serves no other clients, and changes no users. */
+  readonly servesOnlyRedis: boolean
   /** Undefined until `serve` resolves. */
   served: ServedProtocols | undefined
   /** Undefined until `serve` has begun. */
@@ -115,17 +111,16 @@ export class WiredNode implements GroupZero {
   /** Commands of etcd clients that were not confirmed, since the start. */
   failedProposals = 0
   readonly parts: Parts
+  readonly #copy: CatalogCopy | undefined
   readonly #stopSteps = new Map<StopStep, Promise<void> | undefined>()
 
   /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode` and `recoverCatalog`. */
   static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
     const { roles, zone, host = '', advertisedClientUrls: clientUrls, dataDirectory, joinAddresses } = config
-    const isDataNode = joinAddresses.length > 0 && roles !== undefined
-    if (joinAddresses.length > 0 && !isDataNode && (await CatalogCopy.exists({ ...platform, dataDirectory })))
-      throw new QuorateError(
-        'data-wrong-cluster',
-        `${dataDirectory} belongs to a data node: start it with --roles`,
-      )
+    const hasJoined = joinAddresses.length > 0
+    const hasRoles = roles !== undefined
+    const copyOptions = { ...platform, dataDirectory, hasRoles }
+    if (hasJoined) await CatalogCopy.checkRoles(copyOptions)
     // The processes that a new member wants follow later, so that it can join while the cluster cannot have any yet.
     const description = {
       roles,
@@ -135,7 +130,7 @@ export class WiredNode implements GroupZero {
       versionMax: clusterVersionMax,
       ...processFields({ roleProcess: config.roleProcess }),
     }
-    const joinDescription = isDataNode ? encodeDescription(description) : undefined
+    const joinDescription = hasJoined && hasRoles ? encodeDescription(description) : undefined
     let wired: WiredNode | undefined
     const failed = (error: unknown): void => platform.failed(withUnreplicatedWrites(error, wired))
     const groupZero = await openGroupZero({ ...config, joinDescription }, { ...platform, failed })
@@ -148,7 +143,7 @@ export class WiredNode implements GroupZero {
       node,
       catalog: catalogOf(node.group, core, platform.time),
     })
-    const copy = isDataNode ? await CatalogCopy.open({ ...platform, dataDirectory }) : undefined
+    const copy = hasJoined ? await CatalogCopy.open(copyOptions) : undefined
     wired = new WiredNode(config, platform, { ...groupZero, copy }, parts)
     return wired
   }
@@ -166,8 +161,9 @@ export class WiredNode implements GroupZero {
     this.node = node
     this.core = core
     this.backend = backend
-    this.isDataMember = config.joinAddresses.length > 0
-    this.isDataNode = copy !== undefined
+    this.#copy = copy
+    this.isDataMember = copy !== undefined
+    this.servesOnlyRedis = this.isDataMember && config.roles === undefined
     this.parts = parts
     this.cluster = parts.add(
       openCluster({
@@ -180,8 +176,6 @@ export class WiredNode implements GroupZero {
         version: platform.build.version,
         commit: platform.build.commit,
         splitRule: config.redisSplitRule,
-        isDataMember: this.isDataMember,
-        copiedEntries: [placementName, settingsName, modeRecordName, groupEntryName],
       }),
     )
     tellStarting(this.cluster.gossip)
@@ -266,6 +260,10 @@ export class WiredNode implements GroupZero {
       await awaitKnownUsers({ node: this.node, users: this.access.control, time, logger })
       logger.log('warn', 'serving-without-leader', { cause: error.message })
     }
+    if (this.servesOnlyRedis && this.#copy !== undefined) {
+      const old = catalogOf(this.node.group, this.core, time)
+      await moveMemberEntries({ old, isCurrent, copy: this.#copy, logger })
+    }
     await this.cluster.ready()
     checkRedisMode(this.config.redisMode, this.catalog)
     const { config, platform, catalog, access, isDataMember } = this
@@ -294,7 +292,7 @@ export class WiredNode implements GroupZero {
         node,
         catalog,
         controller: this.controller,
-        access: { ...access, writer: this.isDataMember && !this.isDataNode ? undefined : topics.access },
+        access: { ...access, writer: this.servesOnlyRedis ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,
         isRoleProcess: config.roleProcess !== undefined,

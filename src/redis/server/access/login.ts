@@ -46,7 +46,7 @@ export interface RedisAccess {
   readonly lease?: AccessLease | undefined
   /** The user of the program that embeds this node. No change of users concerns that program, so it needs no lease. */
   readonly programUser?: string
-  /** Changes the users. Undefined on a data member, which has only a copy of them. */
+  /** Changes the users. Undefined on a data member, which refuses that. */
   readonly writer?: AccessWriter | undefined
 }
 

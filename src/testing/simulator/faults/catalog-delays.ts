@@ -67,13 +67,15 @@ export class CatalogDelays {
       await scheduler.wait(2 * delayEveryMs * this.#random.unit())
       const running = this.#cluster.nodes.flatMap((node) => this.#servers.at(node) ?? [])
       for (const wired of running) this.#prepare(wired)
-      const candidates = running.filter(({ isDataNode, node }) => isDataNode || !node.group.isSettledLeader)
+      const candidates = running.filter(
+        ({ isDataMember, node }) => isDataMember || !node.group.isSettledLeader,
+      )
       if (candidates.length === 0) continue
-      const { isDataNode, node } = this.#random.pick(candidates)
+      const { isDataMember, node } = this.#random.pick(candidates)
       const { nodeId } = node.group
       const delayMs = delayMsMax * this.#random.unit()
       this.#heldUntil.set(nodeId, Math.min(scheduler.now + delayMs, options.chaosMs))
-      this.#cluster.mark(isDataNode ? 'catalog delayed' : 'catalog delayed at a voter')
+      this.#cluster.mark(isDataMember ? 'catalog delayed' : 'catalog delayed at a voter')
       scheduler.after(delayMs * this.#random.unit(), () => this.#handOverTo(nodeId))
     }
   }
