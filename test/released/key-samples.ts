@@ -69,8 +69,12 @@ export const keys: Sample = {
 
   async resume({ node }) {
     const before = revisionOf(await node.must('range', { key: bytes('any') }))
-    assert.equal(revisionOf(await node.must('leaseRevoke', { ID: lease.ID })), before + 1)
-    assert.deepEqual(messagesOf((await node.must('range', { key: bytes('leased') })).kvs), [])
+    const revision = revisionOf(await node.must('leaseRevoke', { ID: lease.ID }))
+    const countAt = async (at: number): Promise<number> =>
+      messagesOf((await node.must('range', { key: bytes('leased'), revision: at })).kvs).length
+    // The migration of job queues may write between the two calls.
+    assert.ok(revision > before)
+    assert.deepEqual([await countAt(revision - 1), await countAt(revision), await countAt(0)], [1, 0, 0])
   },
 }
 
