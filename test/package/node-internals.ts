@@ -6,6 +6,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import type { Logger } from '../../src/base/io/index.ts'
 import { trustIntermediates } from '../../src/base/platform/certificate-trust.ts'
 import { inlineMore } from '../../src/base/platform/compiler.ts'
+import { descriptorOf, noDescriptor } from '../../src/base/platform/direct-writes.ts'
 import { shareReads } from '../../src/base/platform/shared-reads.ts'
 import { createMemoryGauge } from '../../src/server/gauges/memory-gauge.ts'
 
@@ -18,6 +19,7 @@ connect((server.address() as AddressInfo).port, '127.0.0.1').end('ping')
 const [socket] = await once(server, 'connection')
 const received: string[] = []
 shareReads(socket, (bytes) => received.push(new TextDecoder().decode(bytes)), logger)
+assert.equal(descriptorOf(socket) === noDescriptor, process.platform === 'win32')
 await once(socket.resume(), 'close')
 assert.equal(received.join(''), 'ping')
 

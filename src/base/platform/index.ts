@@ -12,9 +12,9 @@
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `gathered-reads`, `flush-queue`,
- * `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`; `time`, `entropy`, `stream-logger`,
- * `readable-log`, `text-files`, `byte-order-mark`, `password-file`, `open-files`, `scratch-directory`, `missing-internals`,
- * `compiler`. The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
+ * `direct-writes`, `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`; `time`, `entropy`,
+ * `stream-logger`, `readable-log`, `text-files`, `byte-order-mark`, `password-file`, `open-files`, `scratch-directory`,
+ * `missing-internals`, `compiler`. The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
  *

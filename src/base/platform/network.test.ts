@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect as connectSocket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import type { Connection, ConnectionHandlers, Listener, LogFields, Logger } from '../io/index.ts'
-import { isQuorateError } from '../util/index.ts'
+import { isQuorateError, latin1FromBytes } from '../util/index.ts'
 import { gatherRead } from './gathered-reads.ts'
 import { createNodeNetwork } from './index.ts'
 
@@ -244,19 +244,39 @@ for (const ending of ['end', 'destroy'] as const) {
   })
 }
 
-test('a long text that waits for its reader is not changed by the next one', async (t) => {
-  const [slow, quick] = [await pair(t), await pair(t)]
-  const size = 100_000
-  let sentCount = 0
-  slow.client.pauseReading()
-  observe(quick.client, {})
-  for (; slow.server.bufferedBytes === 0; sentCount++) slow.server.writeLatin1?.('s'.repeat(size))
-  quick.server.writeLatin1?.('q'.repeat(size))
-  slow.server.end()
+test('texts that are written directly keep their order and all their bytes when the reader falls behind', async (t) => {
+  const { client, server } = await pair(t)
+  observe(server, { borrowsData: true })
+  let sent = ''
+  const send = (): void => {
+    const text = `${sent.length}\xff`.repeat(9_000)
+    server.writeLatin1?.(text)
+    sent += text
+  }
+  while (server.bufferedBytes === 0) send()
+  send()
   let text = ''
-  const observed = observe(slow.client, { onData: (data) => (text += new TextDecoder().decode(data)) })
+  const observed = observe(client, {
+    onData(data) {
+      // The kernel has room again by now, but this text must not overtake those in the stream.
+      if (text === '') {
+        send()
+        server.end()
+      }
+      text += latin1FromBytes(data)
+    },
+  })
   await observed.closed()
-  assert.ok(text === 's'.repeat(sentCount * size))
+  assert.ok(text === sent)
+})
+
+test('a direct write to a connection that the other side has reset closes it with the cause', async (t) => {
+  const { client, server } = await pair(t)
+  const observed = observe(server, { borrowsData: true, onEnd: () => undefined })
+  client.destroy()
+  const timer = setInterval(() => server.writeLatin1?.('a'), 1)
+  t.after(() => clearInterval(timer))
+  assert.match(await observed.closed(), /EPIPE|ECONNRESET/)
 })
 
 test('a handler that throws closes only its own connection', async (t) => {
