@@ -41,7 +41,7 @@ export {
   parseJsonWith,
   printExactJson,
 } from './exact-json.ts'
-export { freeMemory } from './free-memory.ts'
+export { beginDetaching, bytesLeftToCollector, freeMemory, postponeDetaching } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
 export { type JsonShape, parseShaped, shapeProblem } from './json-shape.ts'
 export { allocateView, copyBetween, type MemoryView } from './memory-view.ts'

@@ -1,4 +1,11 @@
-import { allocateMemory, assert, emptyBytes, freeMemory, RingQueue } from '../../base/util/index.ts'
+import {
+  allocateMemory,
+  assert,
+  beginDetaching,
+  emptyBytes,
+  freeMemory,
+  RingQueue,
+} from '../../base/util/index.ts'
 
 interface RecentBatch {
   readonly tail: PartitionTail
@@ -53,6 +60,8 @@ export class SpareSlabs {
   }
 
   give(memory: Uint8Array): void {
+    // Topics pass so many bytes through buffers that the garbage collector would cost more than detaching does.
+    beginDetaching()
     if (this.#bytes + memory.length > this.#bytesMax) freeMemory(memory)
     else {
       this.#spares.push(memory)

@@ -1,7 +1,8 @@
 /**
  * gauges: measure the memory of the process and the space on its disk, for `budget`.
  *
- * Files in reading order: `memory-limit`, `memory-gauge` with `heap-limit` and `heap-growth`, `bun-gauge`, `disk-gauge`.
+ * Files in reading order: `memory-limit`, `memory-gauge` with `heap-limit`, `heap-growth` and `left-buffers`; `bun-gauge`,
+ * `disk-gauge`.
  */
 export { createDiskGauge } from './disk-gauge.ts'
 export {

@@ -2,8 +2,8 @@
  * Measures the memory of this process against a budget: the V8 heap and the buffers outside of it. The resident size would not
  * do, because it includes the pages of the store that the kernel caches and can drop.
  *
- * A measurement includes garbage. In a process of its own, the gauge tells V8 when to collect that: see `heap-growth`. In
- * another program it sets no flag, and garbage can last until the budget asks for a collection.
+ * A measurement includes garbage. In a process of its own, the gauge tells V8 when to collect that: see `heap-growth` and
+ * `left-buffers`. In another program it sets no flag, and garbage can last until the budget asks for a collection.
  *
  * The processes of a node share one budget, and each measures the sum. Fixed parts would refuse Redis writes while the part for
  * topics is unused.
@@ -12,10 +12,12 @@ import { readFileSync } from 'node:fs'
 import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo, setFlagsFromString } from 'node:v8'
 import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
+import { beginDetaching, bytesLeftToCollector, postponeDetaching } from '../../base/util/index.ts'
 import { type MemoryGauge, memoryLevels } from '../budget/index.ts'
 import { type BunRuntime, createBunGauge } from './bun-gauge.ts'
-import { bufferCountingOf, type HeapGrowth, heapGrowthOf } from './heap-growth.ts'
+import { bufferCountingOf, type HeapGrowth, type HeapSizes, heapGrowthOf } from './heap-growth.ts'
 import { mappableHeapBytes, oldGenerationBytesMax } from './heap-limit.ts'
+import { LeftBuffers, needsDetaching } from './left-buffers.ts'
 import { machineMemoryBytes } from './memory-limit.ts'
 
 /** The other processes of the node. */
@@ -75,6 +77,18 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
     if (isFixed !== isSemiSpaceFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`)
     isSemiSpaceFixed = isFixed
   }
+  const collect = async (garbageBytes = 0): Promise<void> => {
+    const execution = oldGenerationBytes() - garbageBytes <= eagerHeapBytesMax ? 'eager' : 'default'
+    await withoutWarning(() => measureMemory({ execution }))
+  }
+  const leftBuffers = new LeftBuffers()
+  const steer = (sizes: HeapSizes): void => {
+    setGrowth(heapGrowthOf(sizes, counting))
+    if (needsDetaching(sizes)) beginDetaching()
+    if (leftBuffers.isCollectionDue(bytesLeftToCollector(), performance.now())) void collect()
+  }
+  if (ownsProcess && !needsDetaching({ heapBytes: 0, bufferBytes: 0, budgetBytes, heapBytesMax }))
+    postponeDetaching()
   return {
     bytesMax: budgetBytes,
     heapBytesMax,
@@ -89,17 +103,15 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
       const roomBytes = (memoryLevels.collected * budgetBytes - usedBytes) / shared.processCount
       const ownBudgetBytes = (ownBytes + roomBytes) / memoryLevels.collected
       const sizes = { heapBytes, bufferBytes, budgetBytes: ownBudgetBytes, heapBytesMax }
-      if (ownsProcess) setGrowth(heapGrowthOf(sizes, counting))
+      if (ownsProcess) steer(sizes)
       const heapShare = heapBytes / heapBytesMax
       return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapShare), heapShare }
     },
-    async collect(garbageBytes = 0) {
-      const execution = oldGenerationBytes() - garbageBytes <= eagerHeapBytesMax ? 'eager' : 'default'
-      await withoutWarning(() => measureMemory({ execution }))
-    },
+    collect,
     stop() {
       setGrowth(usual)
       fixSemiSpace(false)
+      beginDetaching()
     },
   }
 }
