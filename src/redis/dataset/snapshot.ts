@@ -1,5 +1,6 @@
 // Produces the effects that rebuild a database. The data may change meanwhile; everything that does not change is included.
-import { type Cell, copyRange, ItemReader, noCell, putSize, putText } from '../cells/index.ts'
+import { allocateView, copyBetween, type MemoryView } from '../../base/util/index.ts'
+import { type Cell, ItemReader, noCell, putSize, putText } from '../cells/index.ts'
 import { slotCount } from '../structures/index.ts'
 import type { Collection } from './collection.ts'
 import type { Database } from './database.ts'
@@ -31,8 +32,8 @@ const heads = Object.fromEntries(layouts.map(({ kind }, code) => [kind, code | v
  * The buffer for a run, with room for one key beyond the limit.
  * All snapshots share it: the encoder copies a run before any of them goes on.
  */
-const run = new Uint8Array(runSizeMax + 2 * pageSize)
-const runNumbers = new DataView(run.buffer)
+const runMemory = allocateView(runSizeMax + 2 * pageSize)
+const run = runMemory.bytes
 const reader = new ItemReader()
 
 /** Yields the effects that rebuild the physical database `number`. `current` returns that database as it is at the time. */
@@ -65,13 +66,13 @@ function isCopied(key: KeyCell): boolean {
 
 /** Adds the effects of a key to the run. Returns its new size. */
 function putKey(size: number, database: number, key: KeyCell): number {
-  const { bytes, valueFirst, valueEnd } = key
+  const { page, valueFirst, valueEnd } = key
   const type = smallTypeOf(key.form)
   run[size] = type !== undefined ? heads.create : key.form === forms.string ? heads.string : heads.versions
   run[size + 1] = database
-  let at = putRange(size + 2, bytes, key.keyFirst(), valueFirst)
+  let at = putRange(size + 2, page, key.keyFirst(), valueFirst)
   if (type !== undefined) at = putItems(putText(run, at, type), type, key)
-  else at = putRange(putSize(run, at, valueEnd - valueFirst), bytes, valueFirst, valueEnd)
+  else at = putRange(putSize(run, at, valueEnd - valueFirst), page, valueFirst, valueEnd)
   const expiresAt = key.expiry()
   if (expiresAt === undefined) return at
   run[at] = heads.expiry | sameKeyFlag
@@ -79,30 +80,30 @@ function putKey(size: number, database: number, key: KeyCell): number {
 }
 
 /** Adds the effects for the items of a small collection. Its texts are copied as they are, because a chunk has the same form. */
-function putItems(first: number, type: SmallType, { bytes, valueFirst, valueEnd }: KeyCell): number {
+function putItems(first: number, type: SmallType, { page, valueFirst, valueEnd }: KeyCell): number {
   const head = heads[type] | sameKeyFlag
   let at = first
-  reader.moveTo(bytes, valueFirst + countSize)
+  reader.moveTo(page.bytes, valueFirst + countSize)
   while (reader.at < valueEnd) {
     run[at++] = head
     if (type === 'list') at = putDouble(at, reader.number())
     const textsFirst = reader.at
     reader.skipText()
     if (type === 'hash') reader.skipText()
-    at = putRange(at, bytes, textsFirst, reader.at)
+    at = putRange(at, page, textsFirst, reader.at)
     if (type === 'set') at = putSize(run, at, 0)
     else if (type === 'sortedSet') at = putDouble(at, reader.number())
   }
   return at
 }
 
-function putRange(at: number, bytes: Uint8Array, first: number, end: number): number {
-  copyRange(bytes, first, end, run, at)
+function putRange(at: number, page: MemoryView, first: number, end: number): number {
+  copyBetween(page, first, runMemory, at, end - first)
   return at + end - first
 }
 
 function putDouble(at: number, number: number): number {
-  runNumbers.setFloat64(at, number, true)
+  runMemory.numbers.setFloat64(at, number, true)
   return at + doubleSize
 }
 
