@@ -71,7 +71,8 @@ stage_attacks() { npm test -- test/hostile/; }
 stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
 stage_upgrades() {
   npm test -- --jobs 1 test/processes/upgrade
-  TEST_RELEASES=newest npm test -- --jobs 1 test/released/{cluster,job-programs,queue-restore,redis-rules,shard-split}.test
+  TEST_RELEASES=newest npm test -- --jobs 1 \
+    test/released/{cluster,job-programs,own-tests,queue-restore,redis-rules,shard-split}.test
 }
 stage_released() { TEST_RELEASES=older npm test -- --jobs 1 $(grep -l chosenReleases test/released/*.test.ts); }
 stage_package() { node tools/run-tests.ts test/package/; }
@@ -223,6 +224,12 @@ stage_engines() { suite test/clients/engines/main.ts; }
 stage_streams_packages() { node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
 stage_kafka_overload() { node test/clients/kafka/overload-test.ts; }
 stage_grow() { node test/grow/main.ts; }
+
+# simulate_programs SEED: runs the simulations that are test files. They split SIMULATION_SEED, and end their names with the seed.
+simulate_programs() {
+  TEST_SLOW=1 SIMULATION_SEED=$1 suite --test-isolation=none --test-name-pattern="seed $1\$" \
+    $(grep -rlE --include='*.test.ts' 'env\.SIMULATION_SEED.*\.split\(' src test | sort)
+}
 
 # Three processes share the spare time equally. Each runs its minimum of seeds, and more until the file `ended` exists.
 stage_simulation() {

@@ -131,12 +131,6 @@ conclude() {
 
 # ---- tests ----
 
-# simulate_programs SEED: runs the simulations that are test files. They split SIMULATION_SEED, and end their names with the seed.
-simulate_programs() {
-  TEST_SLOW=1 SIMULATION_SEED=$1 suite --test-isolation=none --test-name-pattern="seed $1\$" \
-    $(grep -rlE --include='*.test.ts' 'env\.SIMULATION_SEED.*\.split\(' src test | sort)
-}
-
 # suite FILE...: tests with real clients, which may leave connections open.
 suite() { node --import "$PWD/tools/tests/resolve-sources.ts" --test --test-force-exit "$@"; }
 

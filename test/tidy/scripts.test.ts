@@ -47,7 +47,7 @@ test('a program gets the options after its name, and sets the exit code', () => 
   assert.match(refused.stderr, /--histories/)
 })
 
-test('the tests of every simulation have names by which the gate and qualify find their seeds', () => {
+test('the tests of every simulation have names by which qualify finds their seeds', () => {
   const simulations = ['src', 'test']
     .flatMap((folder) => filesBelow(folder, '.test.ts'))
     .map((path) => ({ path, source: readFileSync(path, 'utf8') }))
