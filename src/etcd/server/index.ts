@@ -27,8 +27,8 @@
  * Quorate's additions to etcd's methods travel as gRPC metadata (methods.ts): sessions, which make retries safe, and reads at a
  * minimum revision.
  *
- * Sources: etcd 3.6 (api/v3rpc, server/etcdserver/api/v3rpc). docs/reference/compatibility/etcd.md lists all methods and
- * differences.
+ * Sources: etcd 3.6 (api/v3rpc, server/etcdserver/api/v3rpc). docs/reference/compatibility/etcd.md lists all methods, and
+ * the differences that matter to a client.
  */
 
 import { Registry, serve } from '../../cluster/rpc/index.ts'
