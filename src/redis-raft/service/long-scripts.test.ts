@@ -91,6 +91,31 @@ test('a script that loses its permission in a pause is undone', async () => {
   assert.equal(await story.run(leader, 'auth root secret', 'dbsize'), '+OK :0')
 })
 
+test('a request that waits behind a script has the limits of its login', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  await story.enableAccessControl('secret')
+  const [send, stranger, newcomer] = [
+    await clientAt(story, leader),
+    await clientAt(story, leader),
+    await story.clientAt(leader),
+  ]
+  assert.equal(await story.end(send('auth', 'root', 'secret')), '+OK')
+  const script = send('eval', transfer, '0', '20')
+  await story.pass(500)
+  const keys = [...'abcdefghijk']
+  const replies = [
+    stranger('exists', ...keys),
+    newcomer('auth root secret', `exists ${keys.join(' ')}`),
+    script,
+  ]
+  assert.deepEqual(await story.end(Promise.all(replies)), [
+    '-ERR Protocol error: invalid multibulk length',
+    '+OK :0',
+    '20',
+  ])
+})
+
 test('an endless script ends after a minute, or before any BUSY if it calls no command', async () => {
   const story = await Story.begin()
   const { scheduler } = story.cluster
