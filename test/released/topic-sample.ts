@@ -48,6 +48,8 @@ export const topics: Sample = {
         offsets.push(await admin.fetchOffsets({ groupId, topics: ['plain'] }))
       const groups = (await admin.listGroups()).groups.map(({ groupId }) => groupId).sort()
       const ends = [await admin.fetchTopicOffsets('plain'), await admin.fetchTopicOffsets('ledger')]
+      // The client lists the partitions by their leaders, which change with the voters.
+      for (const partitions of ends) partitions.sort((left, right) => left.partition - right.partition)
       return { names: (await admin.listTopics()).sort(), plain, ledger, settings, offsets, groups, ends }
     } finally {
       await admin.disconnect()

@@ -143,8 +143,11 @@ export class MovingGroup extends WiredCluster {
   }
 
   #host(story: StoryNode): void {
-    const { node, cluster } = present(story.wired, 'the node runs')
+    const { node, cluster, controller } = present(story.wired, 'the node runs')
     const { placements, replicas } = cluster
+    // The test takes the place of the planner.
+    controller.stop()
+    Object.defineProperty(placements, 'isActive', { value: true })
     const stale = (): Placement | undefined => this.stale.get(this.nodes.indexOf(story))
     const [get, wantedVoters] = [placements.get.bind(placements), placements.wantedVoters.bind(placements)]
     placements.get = (number) => stale() ?? get(number)

@@ -1,7 +1,7 @@
 // Splits of partition groups on simulated machines. The test writes the placements, in place of the planner.
 import assert from 'node:assert/strict'
 import { type NodeId, present } from '../../src/base/util/index.ts'
-import { type Placement, placementChange } from '../../src/cluster/placement/index.ts'
+import { activatePlacement, type Placement, placementChange } from '../../src/cluster/placement/index.ts'
 import { type PartitionGroup, partitionName, type Topic } from '../../src/kafka/broker/index.ts'
 import { lastOffsetOf, readBatchHeader, readMarker, readRecords } from '../../src/kafka/codec/index.ts'
 import type { GroupLimits } from '../../src/replication/groups/index.ts'
@@ -20,9 +20,9 @@ export class SplitMachines extends TransactionMachines {
     await cluster.start()
     for (const name of names) cluster.#ids.set(name, cluster.nodeOf(name).group.nodeId)
     cluster.topic = await cluster.create('orders', partitions.length)
+    await cluster.run(() => activatePlacement(cluster.catalogOf('n1'), timeoutMs))
     await cluster.place(1, {
-      role: 'kafka',
-      epoch: 1,
+      epoch: 2,
       voters: cluster.idsOf(holders),
       former: cluster.idsOf(names),
       leader: cluster.#ids.get('n1'),

@@ -6,7 +6,12 @@ import { Liveness } from '../../src/cluster/liveness/index.ts'
 import { NodeTable } from '../../src/cluster/nodes/node-table.ts'
 import { openPlacement } from '../../src/cluster/placement/index.ts'
 import { NodeRpc } from '../../src/cluster/rpc/index.ts'
-import { type Applied, type ConsistentCore, createConsistentCore } from '../../src/etcd/mvcc/index.ts'
+import {
+  type Applied,
+  type ConsistentCore,
+  clusterVersionMax,
+  createConsistentCore,
+} from '../../src/etcd/mvcc/index.ts'
 import { catalogOf, type TransactRecords } from '../../src/etcd/server/index.ts'
 import { type Topic, TopicBroker } from '../../src/kafka/broker/index.ts'
 import { readRecords, writeBatch } from '../../src/kafka/codec/index.ts'
@@ -32,10 +37,6 @@ interface Running {
   readonly placement: ReturnType<typeof openPlacement>
 }
 
-function unplaced(): never {
-  assert.fail('these machines have no planner')
-}
-
 function urlOf(member: string): string {
   return `http://${member}:2380`
 }
@@ -57,6 +58,7 @@ export class TopicMachines {
   readonly #machines = new Map<string, SimulatedMachine>()
   readonly #backends = new Map<string, MemoryBackend>()
   readonly #running = new Map<string, Running>()
+  #hasVersion = false
 
   /** By default, each member leads one event group. More of them take more time. */
   constructor(
@@ -136,6 +138,12 @@ export class TopicMachines {
 
   async start(names: readonly string[] = this.names): Promise<void> {
     await this.run(async () => void (await Promise.all(names.map((name) => this.#open(name)))))
+    if (this.#hasVersion || !this.#firstNames.every((name) => this.#running.has(name))) return
+    this.#hasVersion = true
+    const nodes = this.running.map((name) => this.nodeOf(name))
+    await this.run(async () => {
+      await Promise.all(nodes.map((node) => node.raiseClusterVersion(clusterVersionMax, { timeoutMs })))
+    })
   }
 
   /** Adds a member to the running cluster, and starts it. */
@@ -229,7 +237,12 @@ export class TopicMachines {
     const broker = new TopicBroker({
       ...environment,
       ...placement,
-      controller: { activate: unplaced, defaultCopies: unplaced, newGroups: unplaced },
+      // A test that activates the planner takes its place, and gets no further groups.
+      controller: {
+        activate: () => assert.fail('these machines have no planner'),
+        defaultCopies: () => placement.allVoters.voters.length,
+        newGroups: ({ count }) => (placement.placements.isActive ? [] : placement.allVoters.newGroups(count)),
+      },
       rpc,
       node,
       nodes,

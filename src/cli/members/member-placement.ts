@@ -1,4 +1,4 @@
-/** What `quorate members` shows about replicas and their moves. Without placement, it shows nothing. */
+/** What `quorate members` shows about replicas and their moves. Without the planner, it shows nothing. */
 
 import { print } from '../../base/terminal/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'

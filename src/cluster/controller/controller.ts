@@ -3,9 +3,15 @@ import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
-import { type Placement, type PlacementServices, placementChange } from '../placement/index.ts'
+import {
+  adoptions,
+  movedTo,
+  type Placement,
+  type PlacementServices,
+  placementChange,
+} from '../placement/index.ts'
 import { type Balancing, type Plan, plan, type WaitingMove } from '../planner/index.ts'
-import { cancelledReason, movedTo, reconciled } from './entries.ts'
+import { cancelledReason, reconciled } from './entries.ts'
 import { checkChange } from './invariants.ts'
 import { Observations } from './observations.ts'
 import type { NodeReport } from './reports.ts'
@@ -129,19 +135,9 @@ export class Controller {
     })
   }
 
-  /**
-   * Returns the first entries for the groups that still follow the members. Such a group may be between two member lists, so its
-   * entry begins as a move from all members.
-   */
   #adopted(): Change[] {
-    const { node, nodes, placements, replicas } = this.#options
-    const voters = node.lastingVoters
-    const former = nodes.all().flatMap(({ id, role }) => (role === 'data' ? [] : [id]))
-    return [...replicas.named].flatMap(({ kind: { role }, named: { number, leader } }) =>
-      voters === undefined || placements.isTaken(number)
-        ? []
-        : [{ next: { number, role, epoch: 1, voters, former, leader, reason: 'adoption' } }],
-    )
+    const voters = this.#options.node.lastingVoters
+    return voters === undefined ? [] : adoptions(this.#options, voters).map((next) => ({ next }))
   }
 
   /** Removes each retired role process whose last replica has moved away. */

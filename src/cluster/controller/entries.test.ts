@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Placement } from '../placement/index.ts'
-import { movedTo, reconciled } from './entries.ts'
+import { movedTo } from '../placement/index.ts'
+import { reconciled } from './entries.ts'
 import { checkChange } from './invariants.ts'
 import type { LeaderReport } from './reports.ts'
 

@@ -1,24 +1,10 @@
 // Computes the next value of an entry `replicas/N`.
 import type { NodeId } from '../../base/util/index.ts'
-import type { Placement } from '../placement/index.ts'
+import { movedTo, type Placement } from '../placement/index.ts'
 import type { LeaderReport } from './reports.ts'
 
 /** The planner leaves a group with this reason alone for a while. */
 export const cancelledReason = 'cancelled'
-
-/** Begins a move, or changes a running one. Every node that may have a replica stays in the entry until the move has ended. */
-export function movedTo(placement: Placement, voters: readonly NodeId[], reason: string): Placement {
-  const { former, epoch, leader } = placement
-  const dropped = placement.voters.filter((id) => former === undefined || !voters.includes(id))
-  return {
-    ...placement,
-    epoch: epoch + 1,
-    voters,
-    former: [...new Set([...(former ?? []), ...dropped])],
-    leader: leader !== undefined && voters.includes(leader) ? leader : undefined,
-    reason,
-  }
-}
 
 /**
  * Returns the entry adjusted to what the group's leader has reported, or undefined if it stays. `exists` is false for a removed

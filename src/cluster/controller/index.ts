@@ -3,8 +3,8 @@
  *
  * Once a second, the leader of group 0 asks each node for a report, which is not logged: its free space, the size of its
  * replicas, and the configuration and writes of the groups that it leads. Asking, rather than being told, spares a data node the
- * search for the leader. The controller then ends the moves that have committed, adopts groups that still follow the members,
- * plans, and writes the result to the entries `replicas/N`. Without placement there is no timer and no message.
+ * search for the leader. The controller then ends the moves that have committed, adopts groups without a placement, plans,
+ * and writes the result to the entries `replicas/N`. Until the planner is active there is no timer and no message.
  *
  * Invariants
  * 1. Every write is a compare-and-swap, so a deposed controller can do only what was right for the entry as it still is.
@@ -14,10 +14,10 @@
  * 4. A new controller plans only when every node has reported or has had five seconds for it, and counts silence from its start.
  *
  * Files in reading order: `placement-control` (on every node), `controller`, `reports`, `observations`, `situation`, `entries`,
- * `invariants`, `operations` with `silent-removal`, `settings`, `view` with `unplaced-view`.
+ * `invariants`, `operations` with `silent-removal`, `settings`, `view` with `all-voters-view`.
  * Formats: docs/internals/formats/catalog.md and peers.md.
  */
-export { cancelledReason, movedTo } from './entries.ts'
+export { cancelledReason } from './entries.ts'
 export { PlacementControl } from './placement-control.ts'
 export type { SpareSpace } from './reports.ts'
 export { type SettingChanges, settingProblem } from './settings.ts'

@@ -1,5 +1,6 @@
 // The invariants of the controller's changes to an entry `replicas/N`. They are checked before each write.
 import { assert, type NodeId } from '../../base/util/index.ts'
+import { isSameSet } from '../../replication/groups/index.ts'
 import type { Placement } from '../placement/index.ts'
 import type { LeaderReport } from './reports.ts'
 
@@ -35,8 +36,4 @@ export function checkChange(
 
 function holdersOf({ voters, former = [] }: Placement): NodeId[] {
   return [...voters, ...former]
-}
-
-function isSameSet(one: readonly NodeId[], other: readonly NodeId[]): boolean {
-  return one.length === other.length && one.every((id) => other.includes(id))
 }

@@ -3,10 +3,10 @@ import type { Time } from '../../base/io/index.ts'
 import { type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
-import { activatePlacement, type PlacementTable, placementChange } from '../placement/index.ts'
+import { activatePlacement, movedTo, type PlacementTable, placementChange } from '../placement/index.ts'
 import { type PlannedNode, quietMsMax, refusalOfCopies, refusalOfDrain } from '../planner/index.ts'
 import type { Controller } from './controller.ts'
-import { cancelledReason, joiningOf, movedTo } from './entries.ts'
+import { cancelledReason, joiningOf } from './entries.ts'
 import { checkedSettings, type SettingChanges, settingChanges, settingsIn } from './settings.ts'
 import { independenceOf } from './silent-removal.ts'
 import type { Situation } from './situation.ts'
@@ -20,7 +20,7 @@ export interface OperationOptions {
 
 const timeoutMs = 5_000
 
-/** Checks and stores settings, and activates placement. Errors: `invalid-argument`, `placement-refused`. */
+/** Checks and stores settings, and activates the planner. Errors: `invalid-argument`, `placement-refused`. */
 export async function configure(
   { catalog }: OperationOptions,
   situation: Situation,

@@ -21,6 +21,7 @@ import {
   rpcKinds,
   serve,
 } from '../rpc/index.ts'
+import { withGroupsOnAllVoters } from './all-voters-view.ts'
 import { Controller } from './controller.ts'
 import { abandon, cancelMove, configure, prepareRemoval, refusal, setDraining } from './operations.ts'
 import {
@@ -32,11 +33,13 @@ import {
 } from './reports.ts'
 import { type SettingChanges, settingChanges, settingsIn } from './settings.ts'
 import { type Situation, situationOf } from './situation.ts'
-import { withUnplacedGroups } from './unplaced-view.ts'
 import { type PlacementView, viewOf } from './view.ts'
 
 export interface PlacementControlOptions
-  extends Pick<Cluster, 'rpc' | 'nodes' | 'liveness' | 'placements' | 'replicas' | 'directory'> {
+  extends Pick<
+    Cluster,
+    'rpc' | 'nodes' | 'liveness' | 'placements' | 'replicas' | 'allVoters' | 'directory'
+  > {
   readonly node: Pick<
     QuorateNode<unknown>,
     'group' | 'lastingVoters' | 'transfers' | 'unreachableMs' | 'fail'
@@ -46,7 +49,7 @@ export interface PlacementControlOptions
   readonly logger: Logger
   /** Whether this node has joined without a vote, so that its group 0 is not the core. */
   readonly isDataMember: boolean
-  /** The settings from this node's flags. `replicas` activates placement; the others wait until it is active. */
+  /** The settings from this node's flags. `replicas` activates the planner; the others wait until it is active. */
   readonly flags: SettingChanges
   /** Whether this node listens for Kafka clients. Undefined until the node serves. */
   hasKafkaListener(): boolean | undefined
@@ -139,13 +142,15 @@ export class PlacementControl {
 
   /** The copies that a group gets if it has no number of its own. */
   defaultCopies(role: GroupRole): number {
-    return this.#situation().copies[role].copies
+    const { placements, allVoters } = this.#options
+    return placements.isActive ? this.#situation().copies[role].copies : allVoters.voters.length
   }
 
   /** Chooses voters and leaders. Default of `copies`: the cluster's, as far as there are nodes. Error `placement-refused`. */
   newGroups(
     wanted: Omit<WantedGroups, 'copies'> & { readonly copies?: number | undefined },
   ): readonly NewGroup[] {
+    if (!this.#options.placements.isActive) return this.#options.allVoters.newGroups(wanted.count)
     const { nodes, groups, copies } = this.#situation()
     const able = nodes.filter(
       ({ roles, isDraining, isLeaving }) => roles.includes(wanted.role) && !isDraining && !isLeaving,
@@ -156,7 +161,7 @@ export class PlacementControl {
     return placed
   }
 
-  /** Resolves when this node sees that placement is active. Errors: those of `configure`. */
+  /** Resolves when this node sees that the planner is active. Errors: those of `configure`. */
   async activate(): Promise<void> {
     const { placements, catalog } = this.#options
     if (placements.isActive) return
@@ -168,7 +173,7 @@ export class PlacementControl {
   localView(): PlacementView {
     const controller = this.#controller()
     const view = this.#view(controller?.isReady === true ? controller : undefined)
-    return view.isActive ? view : withUnplacedGroups(view, this.#options)
+    return view.isActive ? view : withGroupsOnAllVoters(view, this.#options)
   }
 
   /** Returns the controller's view. It never fails: without the controller, it returns what this node knows. */
@@ -183,7 +188,7 @@ export class PlacementControl {
   }
 
   /**
-   * Changes settings, and activates placement. Errors, also of the next methods: `placement-refused`, `invalid-argument`,
+   * Changes settings, and activates the planner. Errors, also of the next methods: `placement-refused`, `invalid-argument`,
    * `outcome-unknown`.
    */
   async configure(changes: SettingChanges): Promise<void> {
@@ -248,7 +253,11 @@ export class PlacementControl {
       if (Object.keys(flags).length > 0 && settingChanges(catalog, 'flags', flags).length > 0)
         this.#sendFlags('')
     }
-    if (!placements.isActive) return
+    if (!placements.isActive) {
+      // A planner that was borrowed for an upgrade takes the stored flags with it.
+      if (this.#flags === 'sent' && flags.replicas === undefined) this.#flags = 'due'
+      return
+    }
     node.transfers.bytesPerSecond = settingsIn(catalog).moveRate || Number.POSITIVE_INFINITY
     if (this.#ticker === undefined && !isDataMember) this.#schedule(0)
   }
@@ -280,7 +289,7 @@ export class PlacementControl {
     })
   }
 
-  /** Returns the controller of this term. Undefined unless this node leads the core, and placement is active. */
+  /** Returns the controller of this term. Undefined unless this node leads the core, and the planner is active. */
   #controller(): Controller | undefined {
     const { node, placements, rpc } = this.#options
     const { term, nodeId } = node.group

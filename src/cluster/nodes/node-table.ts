@@ -201,7 +201,7 @@ export class NodeTable {
   }
 
   /**
-   * On a core node: adds a data member or a data node, or changes what it says about itself. A data node activates placement.
+   * On a core node: adds a data member or a data node, or changes what it says about itself. A data node activates the planner.
    * Errors: `handshake-refused`, and those of `Catalog.update`.
    */
   async admit(request: JoinRequest): Promise<void> {

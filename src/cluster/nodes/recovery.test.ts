@@ -6,8 +6,7 @@ import { portFlag, ShardCluster, show } from '../../../test/support/redis-shards
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { initialCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
-import { movedTo } from '../controller/index.ts'
-import { type Placement, placementChange } from '../placement/index.ts'
+import { movedTo, type Placement, placementChange } from '../placement/index.ts'
 
 const dataNodes = ['d1', 'd2', 'd3']
 const force = '--force-new-cluster'

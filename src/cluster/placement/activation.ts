@@ -2,7 +2,7 @@ import { utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import { settingsName } from './placement-table.ts'
 
-/** Resolves when placement is active. Errors: those of `Catalog.update`. */
+/** Resolves when the planner is active. Errors: those of `Catalog.update`. */
 export async function activatePlacement(catalog: Catalog, timeoutMs: number): Promise<void> {
   if (catalog.get(settingsName) !== undefined) return
   await catalog.update(timeoutMs, () => ({

@@ -6,7 +6,7 @@ import type { CatalogChange } from '../catalog/index.ts'
 export type GroupRole = 'kafka' | 'redis'
 
 /** Where a group should run: the catalog entry `replicas/N`. */
-export interface Placement extends WantedVoters {
+export interface Placement extends Pick<WantedVoters, 'epoch' | 'voters'> {
   readonly number: number
   readonly role: GroupRole
   /**
@@ -64,7 +64,7 @@ export interface NamedGroup {
    * The voters at the group's creation. If empty, no replica begins with an empty state: each gets it from a parent or a leader.
    */
   readonly voters: readonly NodeId[]
-  /** The member that should lead it while it is not placed. */
+  /** The member that should lead it until it is adopted. */
   readonly leader?: NodeId | undefined
 }
 
@@ -72,7 +72,7 @@ export interface NamedGroup {
 export type ReplicaShape = Required<
   Pick<
     GroupDefinition<unknown>,
-    'group' | 'voters' | 'placement' | 'preferredLeader' | 'childrenChanged' | 'failed'
+    'group' | 'voters' | 'placement' | 'isOnAllMembers' | 'preferredLeader' | 'childrenChanged' | 'failed'
   >
 >
 

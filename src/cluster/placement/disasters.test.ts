@@ -5,9 +5,8 @@ import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
-import { movedTo } from '../controller/index.ts'
 import type { Placement } from './contract.ts'
-import { placementChange } from './placement-table.ts'
+import { movedTo, placementChange } from './placement-table.ts'
 import { hasChild } from './replica-host.ts'
 
 /** Three voters and two data nodes. Each group of the topic is pinned to the next list of nodes. */

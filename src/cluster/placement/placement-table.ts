@@ -9,7 +9,7 @@ import {
 } from '../catalog/index.ts'
 import type { PendingSplit, Placement, SplitOrder } from './contract.ts'
 
-/** While this entry exists, placement is active. */
+/** While this entry exists, the planner is active. */
 export const settingsName = 'placement'
 const prefix = 'replicas/'
 
@@ -25,14 +25,12 @@ export class PlacementTable {
     this.#catalog = catalog
   }
 
-  /** Whether placement is active, so that the planner places all groups. */
+  /** Whether the planner is active. Until then, every group is placed on all voters. */
   get isActive(): boolean {
     return this.#catalog.get(settingsName) !== undefined
   }
 
-  /**
-   * Returns the placement of a group. Undefined if the group follows the members of group 0, or this node has not heard of it.
-   */
+  /** Returns the placement of a group. Undefined if the group waits for its adoption, or this node has not heard of it. */
   get(number: number): Placement | undefined {
     const value = this.#valueOf(this.#catalog.get(prefix + number))
     return value && isPlacement(value) ? value : undefined
@@ -116,6 +114,20 @@ function isPlacement(value: Placement | PendingSplit): value is Placement {
 /** Whether the node should have a replica of the group. */
 export function isHolder({ voters, former }: Placement, id: NodeId): boolean {
   return voters.includes(id) || former?.includes(id) === true
+}
+
+/** Begins a move, or changes a running one. Every node that may have a replica stays in the entry until the move has ended. */
+export function movedTo(placement: Placement, voters: readonly NodeId[], reason: string): Placement {
+  const { former, epoch, leader } = placement
+  const dropped = placement.voters.filter((id) => former === undefined || !voters.includes(id))
+  return {
+    ...placement,
+    epoch: epoch + 1,
+    voters,
+    former: [...new Set([...(former ?? []), ...dropped])],
+    leader: leader !== undefined && voters.includes(leader) ? leader : undefined,
+    reason,
+  }
 }
 
 /** Returns the catalog change that stores a placement. Fields that a later release has added stay as they are. */

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
-import { movedTo } from '../controller/index.ts'
 import type { Placement } from './contract.ts'
-import { placementChange } from './placement-table.ts'
+import { movedTo, placementChange } from './placement-table.ts'
 
 test('a seeded replica that could not start is dropped when its group moves away', async (t) => {
   const cluster = new PlacedCluster(3, ['--listen-redis-urls='])

@@ -4,18 +4,20 @@ import type { QuorateNode, WantedVoters } from '../../replication/groups/index.t
 import type { GroupKind, GroupRole, LocalReplica, NamedGroup, Placement } from './contract.ts'
 import { isHolder, type PlacementTable } from './placement-table.ts'
 
-/** Which nodes are processes of one member: see `NodeTable`. */
-export interface Processes {
+/** The nodes of the cluster: see `NodeTable`. */
+export interface Nodes {
+  readonly clusterVersion: number
+  all(): readonly { readonly id: NodeId; readonly role: string; readonly roles: readonly string[] }[]
   memberOf(id: NodeId): NodeId
   processesOf(id: NodeId): readonly NodeId[]
 }
 
 interface ReplicaHostOptions {
   readonly self: NodeId
-  readonly node: Pick<QuorateNode<unknown>, 'seeds' | 'storedGroups' | 'dropGroup' | 'cataloged'>
-  /** This node has no replica of group 0, and so none of the groups that follow it. */
+  readonly node: Pick<QuorateNode<unknown>, 'seeds' | 'storedGroups' | 'dropGroup'>
+  /** This node has no replica of group 0, so it holds only what the planner gives it. */
   readonly isDataMember: boolean
-  readonly nodes: Processes
+  readonly nodes: Nodes
   readonly placements: PlacementTable
   readonly time: Time
   readonly logger: Logger
@@ -62,17 +64,6 @@ export class ReplicaHost {
   constructor(options: ReplicaHostOptions) {
     this.#options = options
     this.#stopListening = options.placements.onChange(() => void this.update())
-    const { node, nodes, placements } = options
-    node.cataloged = {
-      isPlaced: (number) => placements.get(number) !== undefined,
-      placedOn: (id) => (this.isAbandoned(id) ? [] : placements.groupsOn(...nodes.processesOf(id))),
-      // A stopped host always says yes, because it does not learn of new groups any more.
-      hasUnstarted: () =>
-        this.#isStopped ||
-        [...this.#named.keys()].some(
-          (number) => placements.get(number) === undefined && !this.#started.has(number),
-        ),
-    }
   }
 
   get(number: number): HostedReplica | undefined {
@@ -88,11 +79,23 @@ export class ReplicaHost {
     return this.#named.values()
   }
 
+  /** Whether the replica has run on this node, and has ended with an error. */
+  hasFailed(number: number): boolean {
+    return this.#started.has(number) && !this.#running.has(number)
+  }
+
+  /** Whether a group may lack a placement. A stopped host always says yes, because it does not learn of new groups any more. */
+  get hasUnadopted(): boolean {
+    const { node, placements } = this.#options
+    const isUnadopted = (number: number): boolean => !placements.isTaken(number)
+    return this.#isStopped || [...this.#named.keys(), ...node.storedGroups].some(isUnadopted)
+  }
+
   /** Whether this node should have a replica of the group. */
   holds(number: number): boolean {
     const { placements, self, isDataMember } = this.#options
     const placement = placements.get(number)
-    if (placement !== undefined)
+    if (placement !== undefined && placements.isActive)
       return isHolder(placement, self) || this.#ahead.get(number) === placement.epoch
     return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isDataMember
   }
@@ -199,6 +202,7 @@ export class ReplicaHost {
         // A replica that a move has added starts without voters. It must not take part in an election among the first voters.
         voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
         placement: () => this.#wantedVoters(number),
+        isOnAllMembers: !placements.isActive,
         childrenChanged: () => void this.update(),
         preferredLeader: () => (placements.get(number) ?? this.#named.get(number)?.named)?.leader,
         failed: () => {
@@ -218,6 +222,8 @@ export class ReplicaHost {
   #wantedVoters(number: number): WantedVoters | undefined {
     const { self, nodes, placements } = this.#options
     const wanted = placements.wantedVoters(number)
+    if (wanted !== undefined && !placements.isActive)
+      return { ...wanted, learners: nodes.all().flatMap(({ id, role }) => (role === 'data' ? [] : id)) }
     return wanted?.former === undefined
       ? wanted
       : { ...wanted, siblings: nodes.processesOf(nodes.memberOf(self)) }

@@ -2,17 +2,18 @@ import { type Entropy, type Logger, randomU32, type Time } from '../../base/io/i
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeRpc } from '../rpc/index.ts'
+import { AllVoters } from './all-voters.ts'
 import { GroupDirectory } from './directory.ts'
 import { GroupCalls } from './group-calls.ts'
 import { PlacementTable } from './placement-table.ts'
-import { type Processes, ReplicaHost } from './replica-host.ts'
+import { type Nodes, ReplicaHost } from './replica-host.ts'
 import { GroupSplits } from './splits.ts'
 
 interface PlacementOptions {
   readonly node: QuorateNode<unknown>
   readonly isDataMember: boolean
   readonly catalog: Catalog
-  readonly nodes: Processes & { list(): MemberIds }
+  readonly nodes: Nodes & { list(): MemberIds }
   readonly rpc: NodeRpc
   readonly time: Time
   readonly entropy: Entropy
@@ -23,6 +24,7 @@ interface PlacementOptions {
 export interface PlacementServices {
   readonly placements: PlacementTable
   readonly replicas: ReplicaHost
+  readonly allVoters: AllVoters
   readonly directory: GroupDirectory
   readonly calls: GroupCalls
   readonly splits: GroupSplits
@@ -42,18 +44,30 @@ export function openPlacement(options: PlacementOptions): PlacementServices & { 
     changed: () => {
       const [named] = replicas.named
       if (named !== undefined) directory.start()
+      if (named !== undefined && !options.isDataMember) allVoters.start()
       splits.changed()
     },
   })
+  const allVoters: AllVoters = new AllVoters({ ...common, placements, replicas })
+  options.node.cataloged = {
+    placedOn: (id) =>
+      placements.isActive && !replicas.isAbandoned(id)
+        ? placements.groupsOn(...options.nodes.processesOf(id))
+        : [],
+    mayCountVote: (id) => replicas.hasUnadopted || (!placements.isActive && allVoters.mayCountVote(id)),
+    owesVote: (id) => !placements.isActive && (replicas.hasUnadopted || allVoters.owesVote(id)),
+  }
   const calls = new GroupCalls({ ...common, directory, replicas })
   const splits: GroupSplits = new GroupSplits({ ...common, placements, directory, replicas })
   return {
     placements,
     replicas,
+    allVoters,
     directory,
     calls,
     splits,
     stop() {
+      allVoters.stop()
       splits.stop()
       calls.stop()
       directory.stop()

@@ -263,13 +263,13 @@ test('a leader that has begun to stop deletes no records under an outdated reten
   await machines.stop()
 })
 
-test('a node that no longer starts replicas does not claim to have started all groups', async () => {
+test('a node that no longer starts replicas does not claim that no group needs a member', async () => {
   const machines = new TopicMachines(['n1'])
   await machines.start()
   const { cataloged } = machines.nodeOf('n1')
-  assert.equal(cataloged?.hasUnstarted(), false)
+  assert.equal(cataloged?.mayCountVote(1n), false)
   await machines.run(() => machines.placementOf('n1').stop())
-  assert.equal(cataloged?.hasUnstarted(), true)
+  assert.equal(cataloged?.mayCountVote(1n), true)
   await machines.stop()
 })
 

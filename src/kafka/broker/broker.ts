@@ -62,7 +62,7 @@ import {
   segmentsOf,
   Traffic,
 } from './partitions/index.ts'
-import { GroupPlanner, PlacedGroups, type PlacedGroupsOptions, Reassignments } from './placement/index.ts'
+import { PlacedGroups, type PlacedGroupsOptions, Reassignments } from './placement/index.ts'
 import { TopicRestores } from './restores/index.ts'
 import { Outbox } from './transactions/index.ts'
 import { Waiters } from './waiters.ts'
@@ -87,11 +87,10 @@ export interface BrokerOptions extends PlacementServices {
   readonly compression?: RecordCompression
   /** Memory for the last batches of all partition groups. Default: 48 MiB. */
   readonly recentBytesMax?: number
-  /** Partition groups that new topics use at most, until placement is active. Default: 32. */
+  /** Partition groups that new topics use at most, until the planner is active. Default: 32. */
   readonly partitionGroupsMax?: number
 }
 
-const defaultPartitionGroups = 32
 const tickMs = 100
 /** The default is large enough that, with twelve partition groups, batches of 256 KiB still fit into the reused slabs. */
 const defaultRecentBytes = 48 * 1024 * 1024
@@ -128,7 +127,6 @@ export class TopicBroker implements Broker {
   readonly #partitionGroups: PartitionGroups
   readonly #leaderReads: LocalReads
   readonly #placed: PlacedGroups
-  readonly #planner: GroupPlanner
   readonly #producerRoom: ProducerRoom
   readonly #storedBatches: StoredBatches
   readonly #settings: LoggedSettings
@@ -178,27 +176,23 @@ export class TopicBroker implements Broker {
     const inSync = replicasInSync(options.node.group.nodeId, this.#partitionGroups, options.directory)
     this.replicaReads = new LocalReads(inSync, this.traffic)
     this.#leaderReads = new LocalReads((topic, partition) => this.#ledGroup(topic, partition), this.traffic)
-    this.#placed = new PlacedGroups({ ...options, table: this.#table, view: this.#view })
-    const planning = { ...options, table: this.#table, view: this.#view, placed: this.#placed }
-    this.#planner = new GroupPlanner({
-      ...planning,
-      groupsMax: options.partitionGroupsMax ?? defaultPartitionGroups,
-    })
-    this.reassignments = new Reassignments(planning)
+    const planning = { ...options, table: this.#table, view: this.#view }
+    this.#placed = new PlacedGroups(planning)
+    this.reassignments = new Reassignments({ ...planning, placed: this.#placed })
     const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)
     const shared = { ...options, awaitLeader, replicas: () => this.partitionGroups, traffic: this.traffic }
     const coordination = openCoordination({
       ...shared,
       local,
       coordinators,
-      isEverywhere: (number) => !options.placements.isTaken(number) && options.replicas.holds(number),
+      keepsReplicas: () => !options.placements.isActive,
       groupOf: (name) =>
         this.#table.anyTopicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
       leaderOf: (topic, partition) => this.#ledGroup(topic, partition),
       settings,
       confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
     })
-    const teach = coordination.access.defineAtLeader('learn', (replica, name: string, timeoutMs) =>
+    const teach = coordination.access.define('learn', (replica, name: string, timeoutMs) =>
       settings.learn(replica, [name], timeoutMs),
     )
     const unfinished = new UnfinishedChanges(options, changesOfTopics(this.#table, teach))
@@ -208,7 +202,7 @@ export class TopicBroker implements Broker {
       ...tables,
       coordinators,
       unfinished,
-      planner: this.#planner,
+      placed: this.#placed,
     })
     this.#coordination = coordination
     this.groups = coordination.groups
@@ -472,7 +466,6 @@ export class TopicBroker implements Broker {
   #startTicker(): void {
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
       this.#startTicker()
-      this.#planner.poll()
       if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
       this.groups.poll()
       this.shares.poll()
@@ -647,7 +640,7 @@ export class TopicBroker implements Broker {
     if (this.#table.groups.length > 0) return
     await this.#options.catalog.update(timeoutMs, () => ({
       value: undefined,
-      changes: this.#planner.planPartitions({ present: [], count: 0, former: [] }).changes,
+      changes: this.#placed.plan({ present: [], count: 0, former: [] }).changes,
     }))
   }
 }

@@ -4,7 +4,7 @@
  *
  * Terms
  * - partition group (`PartitionGroup`): a Raft group that holds many partitions. Formats, metrics and log events call it an event
- *   group. Unless it is placed, every member of group 0 runs it.
+ *   group. Until the planner is active, every member of group 0 runs it.
  * - topic table: the topics, partition groups and brokers in the catalog of group 0.
  * - coordinator: a partition group with slots of consumer groups and transactions. The first one has all until it splits.
  *

@@ -174,11 +174,10 @@ class Writing {
   /** The member that should lead each partition, as the catalog says. */
   planned(): string[] {
     const name = present(this.machines.running[0], 'a member runs')
-    const { catalog } = this.machines.coreOf(name)
+    const { placements } = this.machines.placementOf(name)
     return this.#topic.partitions.map((group) => {
-      const value = new TextDecoder().decode(catalog.get(`event-group/${group}`)?.value)
-      const { leader } = JSON.parse(value) as { leader: string }
-      return this.machines.nameOf(BigInt(`0x${leader}`)) ?? leader
+      const leader = placements.get(group)?.leader ?? 0n
+      return this.machines.nameOf(leader) ?? `${leader}`
     })
   }
 

@@ -431,17 +431,17 @@ export class RedisGroup implements Routes {
   }
 
   /**
-   * Chooses where the log's events come from. In a placed group only a voter uses its replica: a learner may be far behind, and a
+   * Chooses where the log's events come from. Under the planner only a voter uses its replica: a learner may be far behind, and a
    * replica that has left the group receives nothing.
    */
   #chooseEvents({ group, machine }: Running): void {
     const { number, placements, directory, nodes } = this.#options
-    const isPlaced = placements.get(number) !== undefined || group.replicas.epoch > 0
+    const isPlanned = placements.isActive
     const { voters, learners } = group.replicas
-    if (!isPlaced || directory.locate(number).voters.includes(this.self))
+    if (!isPlanned || directory.locate(number).voters.includes(this.self))
       this.#events.useReplica(machine, false)
     else this.#events.useTail(machine, false)
-    this.#events.keep(isPlaced || nodes.list().ids.length > voters.length + learners.length, machine)
+    this.#events.keep(isPlanned || nodes.list().ids.length > voters.length + learners.length, machine)
   }
 
   async #respondToTail({ type, run, term, tail }: ReceivedMessage): Promise<Uint8Array> {

@@ -7,8 +7,8 @@
  *
  * Terms
  * - turn: one pass of a group over everything that waits. Calls, messages and finished writes only queue something for it.
- * - participants: the voters and learners of a group. Those of group 0 are the members of the cluster; the other groups follow
- *   them, unless the catalog places them.
+ * - participants: the voters and learners of a group. Those of group 0 are the members of the cluster; the catalog names
+ *   those of the other groups.
  * - proposal: a command with its waiting caller. Its origin in the log entry finds the caller when the entry is applied.
  * - local group: a group with one replica, which a node uses as a log of its own.
  * - low-water mark: the log on disk begins after this index.
@@ -75,7 +75,7 @@ export {
   termsAhead,
 } from './directory/index.ts'
 export { entryHeadBytes, type LoggedEntry, loggedEntry, SentEntries } from './log/index.ts'
-export { decodeMemberList, type WantedVoters } from './membership/index.ts'
+export { decodeMemberList, isSameSet, type WantedVoters } from './membership/index.ts'
 export { openNode } from './node.ts'
 export type { GroupDefinition, QuorateNode } from './node-contract.ts'
 export {

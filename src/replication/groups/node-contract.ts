@@ -39,11 +39,10 @@ export interface QuorateNode<Result> {
   >
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
-  /**
-   * The voters of group 0, without those that are about to be removed. They also vote in all other groups. Undefined while the
-   * member list changes.
-   */
+  /** The voters of group 0, without those that are about to be removed. Undefined while the member list changes. */
   readonly lastingVoters: readonly NodeId[] | undefined
+  /** The changes of those voters that wait for the other groups. `joining`: learners that have run, and are to be promoted. */
+  readonly voterChanges: { readonly joining: readonly NodeId[]; readonly isRemoving: boolean }
   readonly memberIds: MemberIds
   /** The data directory was created for a member of a running cluster. */
   readonly hasJoined: boolean
@@ -60,8 +59,8 @@ export interface QuorateNode<Result> {
   /** The children of splits that are being seeded or have been. A child must not start while it is being seeded. */
   readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding' | 'isBase'>
   /**
-   * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local or
-   * placed, every member must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
+   * Starts another group on this node. Its log is in the same files, and its state is in memory. It stops with the node.
+   * Errors: the data codes, `stopped`.
    */
   startGroup<GroupResult, Changes>(
     definition: GroupDefinition<GroupResult, Changes>,
@@ -130,14 +129,16 @@ export interface ReplicaOwner {
   deleteFiles(): Promise<void>
 }
 
-/** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */
+/** A group other than group 0. */
 export interface GroupDefinition<Result, Changes = never> {
   /** The number of the group, 1 or more. From `localGroupFirst` on, only this member has the group, whatever the membership. */
   readonly group: number
   /** The voters of the new group. Later changes are in its log. Empty: this replica waits for a leader. */
   readonly voters: readonly NodeId[]
-  /** Returns the voters that the catalog wants. Once it has returned any, the group never follows group 0 again. */
+  /** Returns the voters that the catalog wants. Without them, the group keeps its voters. */
   placement?(): WantedVoters | undefined
+  /** Only the members of group 0 have replicas, so `--force-new-cluster` leaves no other to ask. Default: false. */
+  readonly isOnAllMembers?: boolean
   /** Returns an empty state. */
   createMachine(): StateMachine<Result, Changes>
   /**

@@ -51,7 +51,6 @@ import {
   configurationOf,
   decodeMemberList,
   encodeMemberList,
-  epochOf,
   findMember,
   idsWithData,
   type MemberList,
@@ -185,8 +184,18 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 
   get lastingVoters(): readonly NodeId[] | undefined {
-    const { participants, raftView } = this.group
-    return participants?.voters.filter((id) => raftView.configuration.voters.includes(id))
+    const members = this.group.settledMembers?.members
+    return members?.flatMap(({ id, isLearner, isBeingRemoved }) => (isLearner || isBeingRemoved ? [] : id))
+  }
+
+  get voterChanges(): QuorateNode<Result>['voterChanges'] {
+    const { members } = this.group.appliedMembers
+    return {
+      joining: members.flatMap(({ id, isLearner, promoteWhenReady, directoryId }) =>
+        isLearner && promoteWhenReady && directoryId !== 0n ? id : [],
+      ),
+      isRemoving: members.some(({ isBeingRemoved }) => isBeingRemoved === true),
+    }
   }
 
   get log(): WriteAheadLog {
@@ -349,11 +358,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
       restore,
       isForced: forced !== undefined,
       applied,
-      participants: undefined,
       placement: () => undefined,
       preferredLeader: () => undefined,
-      otherGroups: () => this.#others.votes(this.cataloged),
-      cataloged: () => this.cataloged,
+      cataloged: () => this.cataloged ?? this.#others.uncataloged,
       isStateLost,
       markStateLost: () => setMark(disk, dataDirectory, 'state-lost'),
       clearStateLost: () => clearMark(disk, dataDirectory, 'state-lost'),
@@ -465,8 +472,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const newest = present(restore.configurations.at(-1), 'a group has a configuration')
     const isForced =
       isForceAsked === true &&
-      definition.placement?.() === undefined &&
-      restore.configurations.every(({ configuration }) => epochOf(configuration.context) === 0) &&
+      definition.isOnAllMembers === true &&
       hasOnlyFormerVoters(newest.configuration, first.raftView.configuration, nodeId)
     const group = new ReplicatedGroup<GroupResult>({
       ...this.#groupBasics(number, limits),
@@ -479,14 +485,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
       restore: isForced ? await forceGroup({ log, group: number, restore }, nodeId) : restore,
       isForced,
       applied,
-      participants: () => (isLocal || this.#identity.isDataMember === true ? undefined : first.participants),
       placement: () => definition.placement?.(),
       preferredLeader: () => definition.preferredLeader?.(),
       canServe: definition.canServe,
       seeds: this.seeds,
       isFavoured,
       childrenChanged: definition.childrenChanged,
-      otherGroups: () => [],
       isStateLost,
       markStateLost: () => setMark(disk, dataDirectory, mark),
       clearStateLost: () => clearMark(disk, dataDirectory, mark),
@@ -579,7 +583,6 @@ class RunningNode<Result> implements QuorateNode<Result> {
         ...this.peers.outside.members.flatMap((one) => (one.isStanding ? one.id : [])),
       ],
       removed: () => [...this.group.removedMembers, ...this.peers.outside.removed],
-      readMembers: (options) => this.group.readBarrier(options),
       clusterVersion: () => this.group.appliedMembers.clusterVersion,
     }
   }

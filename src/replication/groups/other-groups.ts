@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/index.ts'
 import { type GroupFiles, localGroupFirst } from './contract/index.ts'
 import { dropReplica, type StoredReplica, storedEpoch } from './directory/index.ts'
-import type { CatalogedGroups, GroupVotes } from './membership/index.ts'
+import type { CatalogedGroups } from './membership/index.ts'
 import type { ReplicaOwner } from './node-contract.ts'
 import type { ReplicatedGroup } from './replica/index.ts'
 import type { Seeds } from './snapshots/index.ts'
@@ -12,19 +12,14 @@ interface Started {
   hasFailed: boolean
 }
 
-/** Stands for the votes of a group that has not started. Its answers are those that make a change of the members wait. */
-const unknownVotes: GroupVotes = {
-  isVoter: () => false,
-  hasVote: () => true,
-  readBarrier: () => Promise.resolve(),
-  askForVote: () => Promise.resolve(true),
-}
+/** Stands for the catalog until placement has opened. Its answers make a change of the voters wait. */
+const unknownGroups: CatalogedGroups = { placedOn: () => [], mayCountVote: () => true, owesVote: () => true }
 
 /** The groups of a node except group 0, from their data on the disk to their drop. */
 export class OtherGroups {
   readonly #seeds: Seeds
   readonly #started = new Map<number, Started>()
-  /** Groups that have data on this node and do not run. Group 0 does not change its voters before it knows who votes in these. */
+  /** Groups that have data on this node and do not run. */
   readonly #awaited = new Set<number>()
   /** Groups that have begun to start, and were not dropped since. A start that fails may leave files. */
   readonly #attempted = new Set<number>()
@@ -48,13 +43,9 @@ export class OtherGroups {
     return started?.hasFailed === false ? started.group : undefined
   }
 
-  /** The votes in the groups that follow the members of group 0. */
-  votes(cataloged: CatalogedGroups | undefined): readonly GroupVotes[] {
-    const following = this.running.filter(
-      ({ number, replicas }) => number < localGroupFirst && replicas.epoch === 0,
-    )
-    const isUnknown = [...this.#awaited].some((number) => cataloged?.isPlaced(number) !== true)
-    return [...following.map(({ votes }) => votes), ...(isUnknown ? [unknownVotes] : [])]
+  /** What a change of the members knows about the groups without the catalog. Undefined if none waits for its start. */
+  get uncataloged(): CatalogedGroups | undefined {
+    return this.#awaited.size > 0 ? unknownGroups : undefined
   }
 
   /** Records that the start of the node has found data of these groups. */

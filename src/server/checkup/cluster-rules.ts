@@ -48,7 +48,7 @@ function* aboutLiveness({ nodes, hasLeader }: Checkup): Iterable<Finding> {
 }
 
 function* aboutGroups({ placement: { isActive, groups } }: Checkup): Iterable<Finding> {
-  // Without placement, every group is on all voters, which other rules cover.
+  // Without the planner, every group is on all voters, which other rules cover.
   if (!isActive) return
   const leaderless = groups.filter(
     ({ leader, liveCopies, voters }) => leader === '' || 2 * liveCopies <= voters.length,

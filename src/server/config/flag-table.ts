@@ -143,7 +143,7 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Cluster',
     'NUMBER',
-    'Copies of topics and consistent Redis data; default: one for each voter. It activates placement.',
+    'Copies of topics and consistent Redis data; default: one for each voter. It activates the planner.',
   ),
   flag(
     'repair-after',

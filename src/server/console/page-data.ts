@@ -74,7 +74,7 @@ export interface MemberReport {
 export interface ReplicasReport {
   /** False: every member holds every group. */
   readonly isActive: boolean
-  /** If this is false while placement is active, sizes, progress and waiting moves are unknown. */
+  /** If this is false while the planner is active, sizes, progress and waiting moves are unknown. */
   readonly isMeasured: boolean
   readonly settings: { readonly isPaused: boolean }
   readonly nodes: readonly ReportedNode[]

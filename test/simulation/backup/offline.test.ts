@@ -9,8 +9,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../../src/base/util/index.ts'
-import { movedTo } from '../../../src/cluster/controller/index.ts'
-import { type Placement, placementChange } from '../../../src/cluster/placement/index.ts'
+import { movedTo, type Placement, placementChange } from '../../../src/cluster/placement/index.ts'
 import { partitionName, type Topic } from '../../../src/kafka/broker/index.ts'
 import { writeBatch } from '../../../src/kafka/codec/index.ts'
 import { slotOf } from '../../../src/kafka/state/index.ts'

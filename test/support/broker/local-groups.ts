@@ -1,4 +1,4 @@
-// The parts of a broker over replicas that a test provides. All groups are local, as in a cluster without placement.
+// The parts of a broker over replicas that a test provides. All groups are local.
 import assert from 'node:assert/strict'
 import { silentLogger } from '../../../src/base/io/index.ts'
 import { createNodeTime } from '../../../src/base/platform/index.ts'
@@ -33,15 +33,31 @@ export function localCoordination(
   local: (number: number) => Replica | undefined,
   options: Partial<Parameters<typeof openCoordination>[0]> = {},
 ): Coordination {
+  // A call reaches the handler on the same replica, which then stands for that of the leader.
+  const handlers = new Map<string | undefined, (request: never, context: never) => unknown>()
+  let isServing = false
+  const replicaAt = (number: number): Replica | undefined => {
+    const replica = local(number)
+    return replica && isServing ? { ...replica, isReady: true } : replica
+  }
   return openCoordination({
     time: createNodeTime(),
     logger: silentLogger,
     traffic: new Traffic(),
     coordinators: new Coordinators({ get: () => undefined }, local),
-    calls: { serve: () => undefined, call: () => assert.fail('local groups need no calls') },
-    local,
+    calls: {
+      serve: ({ name }, handler) => void handlers.set(name, handler),
+      async call(group, { name }, request, timeoutMs) {
+        const handler = handlers.get(name) ?? assert.fail(`${name} has no handler`)
+        isServing = true
+        const response = handler(request as never, { group, timeoutMs } as never)
+        isServing = false
+        return response as never
+      },
+    },
+    local: replicaAt,
+    keepsReplicas: () => true,
     replicas: () => [],
-    isEverywhere: () => true,
     groupOf: () => undefined,
     leaderOf: () => assert.fail('the test has no partitions'),
     awaitLeader: async () => undefined,

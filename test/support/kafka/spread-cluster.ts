@@ -1,8 +1,7 @@
 // Whole nodes in virtual time of which none has all partition groups, and a Kafka client for them.
 import assert from 'node:assert/strict'
 import { present, SeededRandom } from '../../../src/base/util/index.ts'
-import { movedTo } from '../../../src/cluster/controller/index.ts'
-import { type Placement, placementChange } from '../../../src/cluster/placement/index.ts'
+import { movedTo, type Placement, placementChange } from '../../../src/cluster/placement/index.ts'
 import type { Topic, TopicConfiguration } from '../../../src/kafka/broker/index.ts'
 import { KafkaClient } from '../../../src/kafka/client/index.ts'
 import { SimulatedMachine } from '../../../src/testing/simulator/index.ts'

@@ -89,14 +89,14 @@ export class BackupMoments {
     this.#groups = groups
     this.#coordinators = coordinators
     this.#released = released
-    this.#hold = groups.defineAtLeader('hold', (replica, offline, timeoutMs) =>
+    this.#hold = groups.define('hold', (replica, offline, timeoutMs) =>
       this.#holdHere(replica, offline, timeoutMs),
     )
-    this.#awaitEnded = groups.defineAtLeader('ended', awaitEnded)
-    this.#readRows = groups.defineAtLeader('coordinatorRows', ({ log }, slots) =>
+    this.#awaitEnded = groups.define('ended', awaitEnded)
+    this.#readRows = groups.define('coordinatorRows', ({ log }, slots) =>
       rowsOf(log, (group) => slots.includes(slotOf(group)), []),
     )
-    this.#release = groups.defineAtLeader('release', (replica, hold, timeoutMs) =>
+    this.#release = groups.define('release', (replica, hold, timeoutMs) =>
       this.#releaseHere(replica, hold, timeoutMs),
     )
   }
@@ -119,7 +119,7 @@ export class BackupMoments {
    * meanwhile.
    */
   async take(leftMs: () => number): Promise<Moment> {
-    const first = this.#groups.near(firstGroupNumber)
+    const first = this.#groups.readable(firstGroupNumber)
     await first?.catchUp(leftMs())
     if (first !== undefined && first.log.coordinator.slots === undefined) {
       const { index: after, open, ending } = unfinishedIn(first.log)

@@ -107,22 +107,30 @@ export class BackupSource {
     const { groups, rpc, holds } = options
     const node = formatId(options.self)
     this.#options = options
-    this.partitions = groups.defineForPartitions('partitionRows', async (replica, request, timeoutMs) => {
-      await replica.catchUp(timeoutMs)
-      const group = this.#withFiles(replica)
-      holds.protect(group, request)
-      const { deliveries, lastDelivery } = group.log
-      const late = deliveries.offsetsAfter(request.keysPlace ?? lastDelivery, lastDelivery)
-      const partitions = late
-        ? request.partitions.map((name) => savedPartition(group, name, late.get(name)))
-        : []
-      return { pause: { node }, partitions }
-    })
-    this.position = groups.define('position', async (replica, _, timeoutMs) => {
-      await replica.catchUp(timeoutMs)
-      const { log } = this.#withFiles(replica)
-      return { index: log.appliedIndex, term: log.appliedTerm }
-    })
+    this.partitions = groups.defineForPartitions(
+      'partitionRows',
+      async (replica, request, timeoutMs) => {
+        await replica.catchUp(timeoutMs)
+        const group = this.#withFiles(replica)
+        holds.protect(group, request)
+        const { deliveries, lastDelivery } = group.log
+        const late = deliveries.offsetsAfter(request.keysPlace ?? lastDelivery, lastDelivery)
+        const partitions = late
+          ? request.partitions.map((name) => savedPartition(group, name, late.get(name)))
+          : []
+        return { pause: { node }, partitions }
+      },
+      'readable',
+    )
+    this.position = groups.define(
+      'position',
+      async (replica, _, timeoutMs) => {
+        await replica.catchUp(timeoutMs)
+        const { log } = this.#withFiles(replica)
+        return { index: log.appliedIndex, term: log.appliedTerm }
+      },
+      'readable',
+    )
     serve(rpc, readForBackup, (request) => {
       holds.prolong(request)
       return 'name' in request ? this.#readHere(request.name, request, request) : undefined

@@ -10,7 +10,7 @@ interface ReplicaHoldsOptions {
   readonly disk: Pick<Disk, 'freeBytes'>
   readonly logger: Logger
   readonly dataDirectory: string
-  readonly groups: Pick<GroupAccess, 'define' | 'defineAtLeader'>
+  readonly groups: Pick<GroupAccess, 'define'>
   readonly table: Pick<TopicTable, 'topics' | 'topicById'>
   replicas(): Iterable<Replica>
   isDiskShort(): boolean
@@ -46,7 +46,7 @@ export class ReplicaHolds {
   constructor(options: ReplicaHoldsOptions) {
     this.#options = options
     this.ask = options.groups.define('backupHold', change)
-    this.#freeAtLeader = options.groups.defineAtLeader('freeHeld', async (replica) => {
+    this.#freeAtLeader = options.groups.define('freeHeld', async (replica) => {
       if (replica.log.holds.bytes > 0) await this.#break(replica)
     })
   }

@@ -15,7 +15,7 @@ import type {
   TopicConfiguration,
 } from '../contract/index.ts'
 import { type ConfigurationTable, type TopicTable, topicChange } from '../metadata/index.ts'
-import type { GroupPlanner } from '../placement/index.ts'
+import type { PlacedGroups } from '../placement/index.ts'
 import { isSameConfiguration, sharePartOf } from './logged-settings.ts'
 import { shareChangeName, topicChangeName, unfinishedChange } from './unfinished-changes.ts'
 
@@ -27,7 +27,7 @@ export interface TopicChangesOptions {
   readonly groupConfigurations: ConfigurationTable
   readonly coordinators: CoordinatorMap
   readonly unfinished: UnfinishedChanges
-  readonly planner: GroupPlanner
+  readonly placed: PlacedGroups
   readonly controller: Pick<PlacementControl, 'activate'>
 }
 
@@ -120,12 +120,12 @@ export class TopicChanges {
     own: Pick<Topic, 'id' | 'restore'>,
     replaced?: Topic,
   ): CatalogPlan<Topic | undefined> {
-    const { catalog, table, planner } = this.#options
+    const { catalog, table, placed } = this.#options
     const noDeletion = { name: topicChangeName(name), value: undefined, expected: 0 }
     if (catalog.get(noDeletion.name) !== undefined) return { value: undefined, changes: [] }
     const last = replaced?.partitions ?? []
     const former = [...last, ...table.formerPartitions(name).slice(last.length)]
-    const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
+    const { partitions, changes } = placed.plan({ ...settings, present: [], count, former })
     const isSuccessor = own.restore !== undefined || table.deletedTopics.includes(name) || undefined
     const topic: Topic = {
       name,
@@ -165,7 +165,7 @@ export class TopicChanges {
     assignments?: Assignments,
     guard?: WriteGuard,
   ): Promise<Topic> {
-    const { catalog, table, planner, controller } = this.#options
+    const { catalog, table, placed, controller } = this.#options
     if (assignments !== undefined) await controller.activate()
     const plan = (): CatalogPlan<Topic> => {
       const old = this.#require(name)
@@ -174,7 +174,7 @@ export class TopicChanges {
       if (count <= 0 || assignments?.[present.length - 1] !== undefined)
         throw new QuorateError('invalid-argument', `topic ${name} has ${present.length} partitions already`)
       const former = table.formerPartitions(name)
-      const added = planner.planPartitions({ present, count, former, replicationFactor, assignments })
+      const added = placed.plan({ present, count, former, replicationFactor, assignments })
       const topic = {
         ...old,
         partitions: [...present, ...added.partitions],

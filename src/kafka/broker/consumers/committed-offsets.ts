@@ -97,7 +97,7 @@ export class CommittedOffsets {
   }
 
   #onlyCoordinator(): Replica | undefined {
-    const first = this.#groups.near(firstGroupNumber)
+    const first = this.#groups.readable(firstGroupNumber)
     return first?.log.coordinator.slots === undefined ? first : undefined
   }
 

@@ -73,8 +73,8 @@ export class CommittedRecords {
   constructor(options: CommittedRecordsOptions) {
     const { groups } = options
     this.#options = options
-    this.#askPage = groups.defineAtLeader('records', (...call) => this.#readHere(...call))
-    this.awaitEnds = groups.defineAtLeader('awaitEnds', (replica, { known, waitMs }) =>
+    this.#askPage = groups.define('records', (...call) => this.#readHere(...call))
+    this.awaitEnds = groups.define('awaitEnds', (replica, { known, waitMs }) =>
       this.#awaitHere(replica, known, waitMs),
     )
   }

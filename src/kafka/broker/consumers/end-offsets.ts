@@ -9,8 +9,10 @@ const timeoutMs = 500
 export function endOffsetsOver(
   groups: GroupAccess,
 ): (partitions: Iterable<PartitionName>) => Promise<ReadonlyMap<PartitionName, number>> {
-  const ask = groups.defineForPartitions('ends', (replica, { partitions }) =>
-    partitions.map((name) => [name, replica.partition(name).endOffset] as const),
+  const ask = groups.defineForPartitions(
+    'ends',
+    (replica, { partitions }) => partitions.map((name) => [name, replica.partition(name).endOffset] as const),
+    'readable',
   )
   return async (partitions) => {
     const asked = Array.from(Map.groupBy(partitions, (name) => groups.groupOf(name)).values(), (ofGroup) =>

@@ -101,13 +101,14 @@ export class BrokerView {
     const entry =
       placement ?? table.group(number) ?? placements.pendingSplits().find(({ child }) => child === number)
     const planned = placement?.former ?? entry?.voters ?? []
-    // The learners of a placed group are the targets of a move, and no replicas yet. Those of any other group are permanent.
-    const known = placement === undefined ? [...voters, ...learners] : voters
+    // The planner's learners are the targets of a move, and no replicas yet. Without the planner, learners are permanent.
+    const isPlanned = placement !== undefined && placements.isActive
+    const known = isPlanned ? voters : [...voters, ...learners]
     const members = known.length > 0 ? known : planned
     const holders = this.#idsOf(members).sort((left, right) => left - right)
     const replicas = shownReplicas(topic, partition, {
       holders,
-      copies: placement?.voters.length ?? holders.length,
+      copies: isPlanned ? placement.voters.length : holders.length,
       preferred: this.brokerOf((placement ?? table.group(number))?.leader)?.id,
       leader: this.brokerOf(leader)?.id,
     })

@@ -30,8 +30,8 @@ export interface GroupAccessOptions {
   readonly time: Time
   readonly calls: Pick<GroupCalls, 'call' | 'serve'>
   local(number: number): Replica | undefined
-  /** Whether the group is not placed, so that every member of group 0 runs it, and this node is such a member. */
-  isEverywhere(number: number): boolean
+  /** Whether this node keeps its replicas for good, because every group is on all voters. */
+  keepsReplicas(): boolean
   /** Returns the number of the group that holds a partition, or undefined if this node knows no such topic. */
   groupOf(partition: PartitionName): number | undefined
 }
@@ -42,6 +42,9 @@ type Run<Request, Response> = (
   request: Request,
   timeoutMs: number,
 ) => Response | Promise<Response>
+
+/** The replica on which a handler may run without a call. With `readable`, the handler must catch up, or bear a lag. */
+type Needs = 'led' | 'readable'
 
 /**
  * Makes a call to the group `number`. Errors: those of `GroupCalls.call` and of the handler; `not-leader` if a split has given
@@ -122,10 +125,7 @@ const partitionsMax = 1_000
 /** The pause before a call is repeated after a split. The catalog has a split about this much later than its group. */
 const movedRetryMs = 50
 
-/**
- * Partition groups, here or elsewhere. A group that is not placed is used through its local replica, because other members may
- * run a release without calls. Any other is used at its leader, because a replica that joins or leaves may be far behind.
- */
+/** Partition groups, here or elsewhere. Proposals and calls go to the leader of the group. */
 export class GroupAccess {
   readonly #options: GroupAccessOptions
 
@@ -148,15 +148,18 @@ export class GroupAccess {
     return this.#options.groupOf(partition)
   }
 
-  /** Whether the group is not placed, so that every member of group 0 runs it, and this node is such a member. */
-  isEverywhere(number: number): boolean {
-    return this.#options.isEverywhere(number)
+  /** Returns this node's replica of a group if it leads and is ready. */
+  led(number: number): Replica | undefined {
+    const replica = this.local(number)
+    return replica?.isReady === true ? replica : undefined
   }
 
-  /** Returns the local replica if it is used instead of calls: when it leads, or when the group is not placed. */
-  near(number: number): Replica | undefined {
-    const replica = this.local(number)
-    return replica?.isReady === true || this.#options.isEverywhere(number) ? replica : undefined
+  /**
+   * Returns this node's replica of a group if it leads, or is sure to follow the leader. A replica that the planner moves may be
+   * far behind, and one that has left its group never catches up.
+   */
+  readable(number: number): Replica | undefined {
+    return this.#options.keepsReplicas() ? this.local(number) : this.led(number)
   }
 
   /** Proposes a command to a group on any node. Errors: those of `PartitionGroup.propose` and of `Ask`. */
@@ -166,30 +169,23 @@ export class GroupAccess {
     kind: Kind,
     timeoutMs: number,
   ): Promise<Extract<EventResult, { kind: Kind }>> {
-    const near = this.#nearUnlessPlaced(number)
-    if (near !== undefined) return await near.propose(command, kind, timeoutMs)
+    const led = this.led(number)
+    if (led !== undefined) return await led.propose(command, kind, timeoutMs)
     const result = await this.#call(number, proposeCommand, { command, kind }, timeoutMs)
     return result as Extract<EventResult, { kind: Kind }>
   }
 
-  /** Registers the handler of a call that needs a replica of a group, and returns the function that makes the call. */
-  define<Request, Response>(name: CallName, run: Run<Request, Response>): Ask<Request, Response> {
-    const askLeader = this.defineAtLeader(name, run)
-    return async (number, request, timeoutMs) => {
-      const near = this.#nearUnlessPlaced(number)
-      return await (near === undefined
-        ? askLeader(number, request, timeoutMs)
-        : run(near, request, timeoutMs))
-    }
-  }
-
-  /** Like `define`, for a handler that needs the leader. */
-  defineAtLeader<Request, Response>(name: CallName, run: Run<Request, Response>): Ask<Request, Response> {
+  /** Registers the handler of a call to the leader of a group, and returns the function that makes the call. */
+  define<Request, Response>(
+    name: CallName,
+    run: Run<Request, Response>,
+    needs: Needs = 'led',
+  ): Ask<Request, Response> {
     const method = idempotentJsonMethod<Request, Response>(name)
     this.#serve(method, run)
     return async (number, request, timeoutMs) => {
-      const local = this.local(number)
-      if (local?.isReady === true) return await run(local, request, timeoutMs)
+      const own = this[needs](number)
+      if (own !== undefined) return await run(own, request, timeoutMs)
       return await this.#call(number, method, request, timeoutMs)
     }
   }
@@ -198,6 +194,7 @@ export class GroupAccess {
   defineForPartitions<Request extends object, Response>(
     name: CallName,
     run: Run<Request & { readonly partitions: readonly PartitionName[] }, Response>,
+    needs: Needs = 'led',
   ): AskPartitions<Request, Response> {
     const { time } = this.#options
     const ask = this.define<Parameters<typeof run>[1], Response>(
@@ -207,6 +204,7 @@ export class GroupAccess {
         requirePartitions(replica, request.partitions)
         return response
       },
+      needs,
     )
     const askAll: AskPartitions<Request, Response> = async (all, request, timeoutMs) => {
       const endMs = time.monotonicMs() + timeoutMs
@@ -232,16 +230,6 @@ export class GroupAccess {
     return askAll
   }
 
-  /**
-   * Like `near`, but throws `not-leader` if a group that is not placed has no replica here, because such a group is never called.
-   */
-  #nearUnlessPlaced(number: number): Replica | undefined {
-    const near = this.near(number)
-    if (near === undefined && this.isEverywhere(number))
-      throw new QuorateError('not-leader', `this node does not run partition group ${number}`)
-    return near
-  }
-
   async #call<Request, Response>(
     number: number,
     method: PartitionMethod<Request, Response>,
@@ -255,8 +243,8 @@ export class GroupAccess {
 
   #serve<Request, Response>(method: PartitionMethod<Request, Response>, run: Run<Request, Response>): void {
     this.#options.calls.serve(method, async (request, { group, timeoutMs }) => {
-      const replica = this.local(group)
-      if (replica?.isReady !== true)
+      const replica = this.led(group)
+      if (replica === undefined)
         throw new QuorateError('not-leader', `this node does not lead partition group ${group}`)
       try {
         return { value: await run(replica, request, timeoutMs) }

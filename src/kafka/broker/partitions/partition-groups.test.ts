@@ -9,6 +9,8 @@ test('a group gives up cached batches and log entries when its node gets many mo
   if (isLeftOut(t)) return
   const cluster = await WiredBrokers.start(3)
   await cluster.create('orders', 'numPartitions: 1')
+  // The group logs its placement first, so that its last entries are all batches.
+  await cluster.pass(1_000)
   const { broker, cluster: services } = cluster.node(0).wired ?? assert.fail()
   const topic = broker.topic('orders') ?? assert.fail()
   const [number = 0] = topic.partitions

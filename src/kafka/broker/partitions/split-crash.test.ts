@@ -171,7 +171,6 @@ test('files that a crash left with the child are deleted when both groups have m
   cluster.crash('n3')
   await cluster.awaitSplit(2)
   for (const number of [2, 1]) await cluster.move(number, ['n1', 'n2', 'n4'])
-  await cluster.changeCatalog('n1', [{ name: 'placement', value: utf8Encode('{}'), expected: 0 }])
   // The parent cannot apply the entry again before its node knows of the moves.
   disk.failNext({ operation: 'list', path: '/topics/1', code: 'disk-failed' })
   await cluster.start(['n3'])

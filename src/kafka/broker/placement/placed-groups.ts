@@ -2,7 +2,12 @@ import { type NodeId, present, QuorateError } from '../../../base/util/index.ts'
 import type { CatalogChange } from '../../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../../cluster/controller/index.ts'
 import type { NodeTable } from '../../../cluster/nodes/index.ts'
-import { type Placement, type PlacementTable, placementChange } from '../../../cluster/placement/index.ts'
+import {
+  type AllVoters,
+  type Placement,
+  type PlacementTable,
+  placementChange,
+} from '../../../cluster/placement/index.ts'
 import type { Topic } from '../contract/index.ts'
 import { type BrokerView, groupChange, type TopicTable } from '../metadata/index.ts'
 import { groupsPerNode, type PlacedGroup, placePartitions } from './placement.ts'
@@ -13,7 +18,10 @@ export interface PlacedGroupsOptions {
   readonly nodes: Pick<NodeTable, 'all' | 'memberOf'>
   readonly placements: PlacementTable
   readonly table: TopicTable
+  readonly allVoters: Pick<AllVoters, 'voters' | 'placesNewGroups'>
   readonly view: BrokerView
+  /** Default: `defaultGroupsMax`. */
+  readonly partitionGroupsMax?: number
 }
 
 /** The next `count` partitions of a topic. */
@@ -41,9 +49,11 @@ interface Candidate extends PlacedGroup, Pick<Placement, 'voters' | 'copies' | '
  * more.
  */
 const newGroupsMax = 200
+/** The most groups until the planner is active. Every voter then has a replica of each, which costs memory and heartbeats. */
+const defaultGroupsMax = 32
 
 /**
- * Chooses the groups of new partitions while placement is active.
+ * Chooses the groups of new partitions.
  *
  * Most topics share the groups with the default number of copies. A higher replication factor has groups of its own. A partition
  * with an assignment gets a pinned group, which it shares with all others of the same leader and nodes.
@@ -85,17 +95,29 @@ export class PlacedGroups {
   /** Returns the groups for new partitions. Error `placement-refused`: there are too few nodes, or too many pinned groups. */
   plan(wanted: NewPartitions): PlannedPartitions {
     const groups = this.#candidates()
-    const shared = this.#sharedGroups(groups, undefined, groupsPerNode * this.ableNodes().length)
-    const { present, count, assignments, replicationFactor = 0 } = wanted
+    const shared = this.#sharedGroups(groups, undefined, this.#sharedCount())
+    const { present, count, assignments } = wanted
+    // On all voters, a group has as many copies as there can be.
+    const replicationFactor = this.#options.placements.isActive ? (wanted.replicationFactor ?? 0) : 0
     const isAssigned = count > 0 && assignments?.[present.length] !== undefined
     const own = (): Candidate[] =>
       this.#sharedGroups(groups, replicationFactor, Math.min(present.length + count, this.ableNodes().length))
     const partitions = isAssigned
       ? this.#assign(groups, wanted)
-      : spread(groups, replicationFactor > this.defaultCopies ? own() : shared, wanted)
+      : spread(groups, replicationFactor > this.defaultCopies ? own() : shared, {
+          ...wanted,
+          replicationFactor,
+        })
     const used = new Set(partitions)
     const changes = groups.flatMap((group) => this.#changesFor(group, used.has(group.number)))
     return { partitions, changes: this.#options.placements.fenced(changes) }
+  }
+
+  /** The number of groups with the default number of copies that the cluster should have. */
+  #sharedCount(): number {
+    const { placements, allVoters, partitionGroupsMax = defaultGroupsMax } = this.#options
+    if (placements.isActive) return groupsPerNode * this.ableNodes().length
+    return Math.min(groupsPerNode * allVoters.voters.length, partitionGroupsMax)
   }
 
   /**
@@ -106,7 +128,8 @@ export class PlacedGroups {
     const ids = new Set(nodes.all().map(({ id }) => id))
     return table.groups.flatMap(({ number, voters, leader }) => {
       const placement = placements.get(number)
-      if (placement && !(placement.former ?? placement.voters).some((id) => ids.has(id))) return []
+      const holders = placements.isActive ? (placement?.former ?? placement?.voters) : undefined
+      if (holders?.some((id) => ids.has(id)) === false) return []
       const placed = placement ?? { voters, leader }
       return { ...placed, number, leader: placed.leader, partitions: table.partitionsIn(number) }
     })
@@ -176,12 +199,14 @@ export class PlacedGroups {
     { number, voters, leader, copies, isPinned, isNew }: Candidate,
     isUsed: boolean,
   ): CatalogChange[] {
-    const { placements } = this.#options
+    const { placements, allVoters } = this.#options
     const placement = placements.get(number)
     // The placement of a pinned group is written again unchanged. So a concurrent reassignment, which may move the group only
     // with the partitions that it has seen, gets a conflict.
     if (isUsed && placement?.isPinned) return [placementChange(placement, placements.versionOf(number))]
     if (!isNew) return []
+    if (!placements.isActive && !allVoters.placesNewGroups)
+      return [groupChange({ number, voters, ...(leader && { leader }) }, 0)]
     return [
       groupChange({ number, voters }, 0),
       placementChange({ number, role: 'kafka', epoch: 1, voters, leader, copies, isPinned }, 0),

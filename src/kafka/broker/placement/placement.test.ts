@@ -2,9 +2,20 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type CaseHandler, runTestdata } from '../../../../test/support/testdata.ts'
 import { type NodeId, SeededRandom } from '../../../base/util/index.ts'
-import { type PlacedGroup, placeLeaders, placePartitions } from './placement.ts'
+import { placeLeaders as spreadLeaders } from '../../../cluster/planner/index.ts'
+import { type PlacedGroup, placePartitions } from './placement.ts'
 
 runTestdata('src/kafka/broker/placement/testdata', createHandler)
+
+function placeLeaders(
+  groups: readonly PlacedGroup[],
+  voters: readonly NodeId[],
+): ReadonlyMap<number, NodeId> {
+  return spreadLeaders(
+    groups.map((group) => ({ ...group, units: group.partitions })),
+    voters,
+  )
+}
 
 /** Members are letters. The output has the groups that each member leads, and with "*" those that it has just taken over. */
 function createHandler(): CaseHandler {

@@ -1,14 +1,5 @@
-/**
- * Placement: which member should lead each partition group, and which partition group gets a new partition.
- *
- * Only the leadership of whole groups moves. So there are more groups than members, and a new member takes over some groups from
- * all others. Once the cluster has a planner, that one chooses the leaders.
- *
- * The rules see only what the catalog has, and their results are stored there. So a leader that is down for a while gets its
- * groups back, and members never disagree about who should lead.
- */
+// Which partition group gets a new partition.
 import type { NodeId } from '../../../base/util/index.ts'
-import { placeLeaders as spreadLeaders } from '../../../cluster/planner/index.ts'
 
 /**
  * A new node takes over whole groups, so each node leads several. More of them would spread the work more evenly, but a request
@@ -23,17 +14,6 @@ export interface PlacedGroup {
   readonly leader: NodeId | undefined
   /** Partitions of all topics in this group, as a measure of its work. */
   readonly partitions: number
-}
-
-/** The groups that need another leader while every voter holds all groups, with that leader. */
-export function placeLeaders(
-  groups: readonly PlacedGroup[],
-  voters: readonly NodeId[],
-): ReadonlyMap<number, NodeId> {
-  return spreadLeaders(
-    groups.map((group) => ({ ...group, units: group.partitions })),
-    voters,
-  )
 }
 
 /**

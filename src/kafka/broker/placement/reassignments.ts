@@ -2,8 +2,13 @@ import type { Logger } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
 import { isQuorateError, type NodeId, present, QuorateError } from '../../../base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../../cluster/catalog/index.ts'
-import { movedTo, type PlacementControl } from '../../../cluster/controller/index.ts'
-import { type Placement, type PlacementServices, placementChange } from '../../../cluster/placement/index.ts'
+import type { PlacementControl } from '../../../cluster/controller/index.ts'
+import {
+  movedTo,
+  type Placement,
+  type PlacementServices,
+  placementChange,
+} from '../../../cluster/placement/index.ts'
 import { binaryCodec, emptyCodec, groupCallTags, type Method, rpcKinds } from '../../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../../replication/groups/index.ts'
 import {

@@ -44,10 +44,7 @@ export class TopicRestores {
   constructor(options: TopicRestoresOptions) {
     this.#options = options
     this.#pieces = new BatchPieces(options.time)
-    this.#askShortage = options.groups.defineAtLeader(
-      'shortage',
-      () => options.budget?.shortage('kafka') ?? null,
-    )
+    this.#askShortage = options.groups.define('shortage', () => options.budget?.shortage('kafka') ?? null)
   }
 
   /** The names of the topics that are still hidden. */

@@ -126,6 +126,7 @@ export class Outbox {
           return result === undefined ? [] : [[partition, result]]
         })
       },
+      'readable',
     )
   }
 
@@ -299,7 +300,7 @@ export class Outbox {
     try {
       while (this.#serves(number)) {
         const last =
-          groups.near(number)?.log.lastDelivery ?? (await this.#askLast(number, [], deliverTimeoutMs))
+          groups.led(number)?.log.lastDelivery ?? (await this.#askLast(number, [], deliverTimeoutMs))
         const commands = this.#nextDeliveries(number, last)
         if (commands.length === 0) return
         await Promise.all(

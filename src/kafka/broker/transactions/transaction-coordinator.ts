@@ -110,7 +110,7 @@ export class TransactionCoordinator implements TransactionStore {
       this.#joinedIn(row, request) ?? this.#joinedIn(this.#joined.get(transactionalId), request)
     if (transaction !== undefined) return { ...refusedTransaction(errorCodes.none), producer, transaction }
     const result = await this.#askCoordinator(number, { kind: 'joinTransaction', ...request }, timeoutMs)
-    if (result.errorCode === errorCodes.none && groups.near(number) === undefined)
+    if (result.errorCode === errorCodes.none && groups.led(number) === undefined)
       this.#joined.add(request, result.transaction)
     return result
   }

@@ -184,7 +184,7 @@ export interface Group<Result> {
 
 /** The newest configuration in the log of a replica. */
 export interface GroupReplicas {
-  /** The epoch of the placement that this configuration belongs to. 0: the group follows the members of group 0. */
+  /** The epoch of the placement that this configuration belongs to. 0: the group has carried out none yet. */
   readonly epoch: number
   /** The voters. During a joint change, both the old and the new ones. */
   readonly voters: readonly NodeId[]

@@ -123,7 +123,9 @@ export async function forceGroup(
   options: Pick<ForceOptions, 'log' | 'group' | 'restore'>,
   nodeId: NodeId,
 ): Promise<RaftRestore> {
-  return await append(options, { voters: [nodeId], outgoing: [], learners: [], context: emptyBytes })
+  // The context stays, because it has the epoch of the group's placement.
+  const context = options.restore.configurations.at(-1)?.configuration.context ?? emptyBytes
+  return await append(options, { voters: [nodeId], outgoing: [], learners: [], context })
 }
 
 async function removeOthers(options: ForceOptions, members: MemberList): Promise<RaftRestore> {

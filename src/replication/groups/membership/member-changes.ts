@@ -40,6 +40,7 @@ import {
   encodeChangeResponse,
   encodeMembershipRequest,
   includesChange,
+  isResponsive,
   type MembershipRequest,
   type MembershipView,
   type PublishedFacts,
@@ -247,21 +248,15 @@ export class MemberChanges {
     const list = this.#appliedMembers()
     const { context } = raft.configuration
     if (changeMemberList(list, request, this.view) === list) return
-    if (
-      request.kind === 'promote' &&
-      this.#options.otherGroups().some((group) => !group.isVoter(request.id))
-    ) {
+    if (request.kind === 'promote' && this.#options.cataloged?.()?.owesVote(request.id) === true)
       this.#prepare(list, beforePromotion(list, request.id), 'the other groups have to give it a vote first')
-    }
-    const obstacle =
-      request.kind === 'remove' ? await this.#removal.confirmedObstacle(list, request.id) : undefined
     const needed = neededMajority(list, request)
     if (needed !== undefined) await this.#proveMajority(list, request, needed)
     if (!equalBytes(raft.configuration.context, context)) {
       throw new QuorateError('change-in-progress', 'another change was faster')
     }
     if (request.kind === 'remove') {
-      const reason = obstacle ?? this.#removal.obstacle(list, request.id)
+      const reason = this.#removal.obstacle(list, request.id)
       if (reason !== undefined) this.#prepare(list, beforeRemoval(list, request.id), reason)
     }
     this.#propose(changeMemberList(list, request, this.view))
@@ -303,7 +298,7 @@ export class MemberChanges {
     const deadlineMs = time.monotonicMs() + storingTimeoutsMax * electionMs
     const index = this.#proposeNoop()
     const hasStored = (id: NodeId): boolean => this.#storedIndex(id) >= index
-    const mayStore = (id: NodeId): boolean => hasStored(id) || this.#isResponsive(id)
+    const mayStore = (id: NodeId): boolean => hasStored(id) || id === raft.id || isResponsive(id, this.view)
     const isProven = (): boolean => hasMajority(needed, hasStored)
     const isHopeless = (): boolean => time.monotonicMs() >= deadlineMs || !hasMajority(needed, mayStore)
     const isDecided = (): boolean => raft.role !== 'leader' || isProven() || isHopeless()
@@ -331,14 +326,6 @@ export class MemberChanges {
   #storedIndex(id: NodeId): number {
     const { raft } = this.#options
     return id === raft.id ? raft.durableIndex : (raft.progress().get(id)?.match ?? 0)
-  }
-
-  #isResponsive(id: NodeId): boolean {
-    const { raft, limits } = this.#options
-    return (
-      id === raft.id ||
-      (raft.progress().get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) <= limits.electionTicks
-    )
   }
 
   /** Returns the index of the new entry. */

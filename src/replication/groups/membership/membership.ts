@@ -171,7 +171,7 @@ function removeMember(list: MemberList, id: NodeId): MemberList {
   return withoutMember(list, id)
 }
 
-/** The list that tells the other groups to give this member a vote, before group 0 does. */
+/** The list that asks for this member's vote in the other groups, before it gets one in group 0. */
 export function beforePromotion(list: MemberList, id: NodeId): MemberList {
   return withMember(list, { ...required(list, id), promoteWhenReady: true })
 }
@@ -238,8 +238,12 @@ function isPublished(member: MemberRecord, request: PublishedFacts): boolean {
   )
 }
 
+export function isResponsive(id: NodeId, { progress, silentTicksMax }: MembershipView): boolean {
+  return (progress.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) <= silentTicksMax
+}
+
 /** Whether the peer responds and has nearly all of the leader's log. */
-export function isCaughtUp(id: NodeId, view: MembershipView): boolean {
+function isCaughtUp(id: NodeId, view: MembershipView): boolean {
   const progress = view.progress.get(id)
   return (
     progress !== undefined &&

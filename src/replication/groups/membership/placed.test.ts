@@ -9,10 +9,15 @@ const lettersOf = (ids: readonly NodeId[]): string => String.fromCharCode(...ids
 /** Configurations are written as `epoch voters learners`. A leads. */
 function next(current: string, wanted: string, caughtUp: string, siblings = ''): string | undefined {
   const [epoch, voters, learners] = current.split(' ')
-  const [wantedEpoch, wantedVoters] = wanted.split(' ')
+  const [wantedEpoch, wantedVoters, wantedLearners] = wanted.split(' ')
   const change = nextMove(
     { voters: idsOf(voters), learners: idsOf(learners), outgoing: [], context: contextOf(Number(epoch)) },
-    { epoch: Number(wantedEpoch), voters: idsOf(wantedVoters), siblings: idsOf(siblings) },
+    {
+      epoch: Number(wantedEpoch),
+      voters: idsOf(wantedVoters),
+      learners: idsOf(wantedLearners),
+      siblings: idsOf(siblings),
+    },
     { self: 65n, isCaughtUp: (id) => idsOf(caughtUp).includes(id) },
   )
   return (
@@ -54,4 +59,11 @@ test('a cancelled move removes its learner, and an older placement changes nothi
 test('voters are removed only if a majority of the others has caught up', () => {
   assert.equal(next('2 ABCDE', '2 ABC', 'ADE'), undefined)
   assert.equal(next('2 ABCDE', '2 ABC', 'AB'), '2 ABC')
+})
+
+test('a wanted learner keeps its replica before it gets a vote, and after it has lost one', () => {
+  assert.equal(next('1 ABC', '1 ABC ABCD', 'ABC'), '1 ABC D')
+  assert.equal(next('2 ABC DE', '2 ABCD ABCDE', 'ABCD'), '2 ABCD E')
+  assert.equal(next('2 ABCD', '3 ABC ABCD', 'ABC'), '3 ABC D')
+  assert.equal(next('3 ABC D', '3 ABC', 'ABC'), '3 ABC')
 })

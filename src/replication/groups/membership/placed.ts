@@ -3,14 +3,16 @@ import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/in
 import type { GroupReplicas } from '../contract/index.ts'
 
 /**
- * The rules for a group whose voters the catalog names. The context of its configuration is `u8 128 | varint epoch`, so a leader
- * with an older catalog cannot undo a move.
+ * The rules for the voters of a group other than group 0, which the catalog names. The context of its configuration is
+ * `u8 128 | varint epoch`, so a leader with an older catalog cannot undo a move.
  */
 
 /** The voters that a group should have. Each change of them raises the epoch, which starts at 1. */
 export interface WantedVoters {
   readonly epoch: number
   readonly voters: readonly NodeId[]
+  /** Nodes that keep a replica without a vote, unless they are among the voters. They change within an epoch. Default: none. */
+  readonly learners?: readonly NodeId[]
   /** During a move: the nodes that may have had a replica before. */
   readonly former?: readonly NodeId[] | undefined
   /** During a move: the nodes that are processes of the member to which this node belongs. They fail together. Default: none. */
@@ -28,7 +30,7 @@ export interface PeerReadiness {
  */
 const placedMark = 128
 
-/** Returns the epoch in the context of a configuration. 0: the group follows the members of group 0. */
+/** Returns the epoch in the context of a configuration. 0: the group has not carried out a placement yet. */
 export function epochOf(context: Uint8Array): number {
   return context[0] === placedMark ? new ByteReader(context, 1).varint() : 0
 }
@@ -65,9 +67,8 @@ export function nextMove(
   const handsOverFirst =
     added.length < wanted.voters.length && added.some((id) => wanted.siblings?.includes(id))
   const kept = added.length === 0 || wanted.voters.includes(self) || handsOverFirst ? [] : [self]
-  const { voters, learners } = isReady
-    ? { voters: [...wanted.voters, ...kept], learners: [] }
-    : { voters: current.voters, learners: added }
+  const voters = isReady ? [...wanted.voters, ...kept] : current.voters
+  const learners = [...new Set([...added, ...(wanted.learners ?? [])])].filter((id) => !voters.includes(id))
   const isSame = isSameSet(voters, current.voters) && isSameSet(learners, current.learners)
   return isSame && epoch === wanted.epoch ? undefined : { voters, learners, context: contextOf(wanted.epoch) }
 }

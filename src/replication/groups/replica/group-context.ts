@@ -3,16 +3,10 @@ import type { ClusterId, NodeId } from '../../../base/util/index.ts'
 import { createRaft, type EntryId, type RaftNode, type RaftRestore } from '../../raft/index.ts'
 import type { SnapshotStore, WriteAheadLog } from '../../wal/index.ts'
 import type { RpcEndpoint } from '../calls/index.ts'
-import type { CallOptions, GroupFiles, GroupLimits, StateBackend, StateMachine } from '../contract/index.ts'
+import type { GroupFiles, GroupLimits, StateBackend, StateMachine } from '../contract/index.ts'
 import type { GroupHost } from '../host/index.ts'
 import type { Incarnation, SpaceWatch, StateCondition } from '../log/index.ts'
-import type {
-  CatalogedGroups,
-  GroupVotes,
-  MemberList,
-  Participants,
-  WantedVoters,
-} from '../membership/index.ts'
+import type { CatalogedGroups, MemberList, WantedVoters } from '../membership/index.ts'
 import type { Peers } from '../peers/index.ts'
 import type { Seeds } from '../snapshots/index.ts'
 import type { PeerMessage } from '../wire/index.ts'
@@ -53,8 +47,6 @@ export interface GroupBasics {
   nodes(): readonly NodeId[]
   /** The nodes that were removed from the cluster. They never return. */
   removed(): readonly NodeId[]
-  /** A read barrier of group 0. */
-  readMembers(options: CallOptions): Promise<void>
 }
 
 /** Everything that a group needs to run. The state machine is already recovered. */
@@ -71,9 +63,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly applied: EntryId
   /** This member was started to continue alone. */
   readonly isForced: boolean
-  /** The participants that group 0 wants for this group. Undefined in group 0, whose members change by request. */
-  readonly participants: (() => Participants | undefined) | undefined
-  /** The voters that the catalog wants instead. Undefined: it names none. */
+  /** The voters that the catalog wants. Undefined: it names none, so the group keeps its voters. */
   readonly placement: () => WantedVoters | undefined
   /** The voter that should lead this group. Undefined: no preference. */
   readonly preferredLeader: () => NodeId | undefined
@@ -85,7 +75,6 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly isFavoured?: boolean
   readonly childrenChanged?: (() => void) | undefined
   /** In group 0: the other groups of this node. */
-  readonly otherGroups: () => readonly GroupVotes[]
   readonly cataloged?: () => CatalogedGroups | undefined
   /** The state was found wrong before this start, so `machine` is empty. */
   readonly isStateLost: boolean

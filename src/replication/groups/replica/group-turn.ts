@@ -38,7 +38,7 @@ interface TurnParts<Result> {
   readonly appliedWaiters: AppliedWaiters
   readonly rpc: RpcEndpoint
   readonly changes: MemberChanges
-  readonly votes: ReplicaChanges
+  readonly replicaChanges: ReplicaChanges
   readonly leaderTasks: LeaderTaskRunner
   readonly leadership: LeadershipTransfer
   readonly isSettledLeader: () => boolean
@@ -204,7 +204,7 @@ export class GroupTurn<Result> {
       diskWatch,
       state,
       leaderTasks,
-      votes,
+      replicaChanges,
       isSettledLeader,
       changes,
     } = this.#parts
@@ -228,7 +228,7 @@ export class GroupTurn<Result> {
     if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
     state.tick()
     leaderTasks.tick(nowMs, lateMs > electionMs ? lateMs - limits.tickMs : 0)
-    votes.tick()
+    replicaChanges.tick()
     if (!isSettledLeader()) return
     changes.promoteReadyLearner()
     changes.cancelAbandonedRemoval()

@@ -165,7 +165,6 @@ async function openGroup(
     incarnation,
     nodes: () => [],
     removed: () => [],
-    readMembers: async () => undefined,
     seed: 1,
     time,
     logger: silentLogger,
@@ -187,10 +186,8 @@ async function openGroup(
     restore,
     isForced: false,
     applied,
-    participants: undefined,
     placement: () => undefined,
     preferredLeader: () => undefined,
-    otherGroups: () => [],
     isStateLost: false,
     markStateLost: async () => {
       marks.push('lost')

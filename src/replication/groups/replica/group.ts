@@ -21,14 +21,7 @@ import {
 } from '../contract/index.ts'
 import type { HostedGroup } from '../host/index.ts'
 import { DiskWatch, Proposals, SpaceWatch, StateCondition, StorageQueue } from '../log/index.ts'
-import {
-  MemberChanges,
-  type MemberList,
-  type Participants,
-  type PublishedFacts,
-  participantsFor,
-  replicasOf,
-} from '../membership/index.ts'
+import { MemberChanges, type MemberList, type PublishedFacts, replicasOf } from '../membership/index.ts'
 import { campaignAtOnce } from '../snapshots/index.ts'
 import type { PeerMessage } from '../wire/index.ts'
 import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
@@ -64,7 +57,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #appliedWaiters: AppliedWaiters
   readonly #rpc: RpcEndpoint
   readonly changes: MemberChanges
-  readonly votes: ReplicaChanges
+  readonly #replicaChanges: ReplicaChanges
 
   readonly #storage: StorageQueue
   readonly #state: GroupState<Result>
@@ -102,7 +95,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     const [rpc, raft] = [this.#rpc, this.#raft]
     const change = asLeader(raft, (request) => this.changes.handleRequest(request))
     rpc.handle('node', (request) =>
-      isReplicaRequest(request) ? this.votes.respond(request) : change(request),
+      isReplicaRequest(request) ? this.#replicaChanges.respond(request) : change(request),
     )
     this.changes = new MemberChanges({
       ...context,
@@ -126,7 +119,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       degradedNodes: () => context.host.degradedNodes,
     })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
-    this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })
+    this.#replicaChanges = new ReplicaChanges({ ...context, ...parts, group: this, rpc })
     this.#turn = new GroupTurn(context, {
       events: this.#events,
       inbox: this.#inbox,
@@ -139,7 +132,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       appliedWaiters: this.#appliedWaiters,
       rpc,
       changes: this.changes,
-      votes: this.votes,
+      replicaChanges: this.#replicaChanges,
       leaderTasks: this.#leaderTasks,
       leadership: this.#leadership,
       isSettledLeader: () => this.isSettledLeader,
@@ -225,11 +218,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#state.writer.cost
   }
 
-  /** The participants that the other groups should have. Undefined during a change, which may remove one of them. */
-  get participants(): Participants | undefined {
+  /** The member list. Undefined while a change of it is in the log and not complete. */
+  get settledMembers(): MemberList | undefined {
     const { configuration, possible, list } = this.#state.members
-    const isSettled = configuration.outgoing.length === 0 && possible.length === 1
-    return isSettled ? participantsFor(list) : undefined
+    return configuration.outgoing.length === 0 && possible.length === 1 ? list : undefined
   }
 
   get appliedMembers(): MemberList {

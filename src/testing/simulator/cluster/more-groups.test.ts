@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { bytesFromLatin1 } from '../../../base/util/index.ts'
+import type { GroupKind, ReplicaShape } from '../../../cluster/placement/index.ts'
 import type { Applied } from '../../../etcd/mvcc/index.ts'
 import type { GroupDefinition, QuorateNode, StateMachine } from '../../../replication/groups/index.ts'
 import { MoreGroups } from './more-groups.ts'
@@ -24,7 +25,14 @@ async function startMember(groups: MoreGroups, nodeId: bigint): Promise<Machine>
       return { propose: () => never }
     },
   } as unknown as QuorateNode<Applied>
-  await groups.start(node, { startTimer: () => undefined } as never, `n${nodeId}`)
+  let kind: GroupKind | undefined
+  const replicas = {
+    host: (hosted: GroupKind) => {
+      kind = hosted
+    },
+    update: async () => void (await kind?.start({ group: 1 } as ReplicaShape)),
+  }
+  await groups.start(node, replicas, { startTimer: () => undefined } as never, `n${nodeId}`)
   return machine
 }
 

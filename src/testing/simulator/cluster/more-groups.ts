@@ -1,5 +1,6 @@
 import { sleep, type Time } from '../../../base/io/index.ts'
 import { bytesFromLatin1, isQuorateError, type NodeId } from '../../../base/util/index.ts'
+import type { ReplicaHost } from '../../../cluster/placement/index.ts'
 import type { Applied } from '../../../etcd/mvcc/index.ts'
 import type { Group, QuorateNode } from '../../../replication/groups/index.ts'
 import type { Violation } from '../checkers/index.ts'
@@ -44,23 +45,42 @@ export class MoreGroups {
   }
 
   /** Opens the groups on this server and writes to them until it stops. */
-  async start(node: QuorateNode<Applied>, time: Time, writer: string): Promise<void> {
+  async start(
+    node: QuorateNode<Applied>,
+    replicas: Pick<ReplicaHost, 'host' | 'update'>,
+    time: Time,
+    writer: string,
+  ): Promise<void> {
     const { clusterId, nodeId } = node.group
     this.#firstCluster ??= clusterId
     const voters = this.#voters.get(clusterId) ?? node.raft.configuration.voters
     this.#voters.set(clusterId, voters)
-    for (let group = 1; group <= this.count; group++) {
-      const record = this.#recordOf(clusterId, group, this.#earlierRecords.get(nodeId))
-      const started = await node.startGroup({
-        group,
-        voters,
-        createMachine: () => new TallyMachine((index, text) => this.#applied(group, record, index, text)),
-        preferredLeader: () => voters[group % voters.length],
-        failed: (error) => this.#report(group, `it failed on ${node.name}: ${String(error)}`),
-      })
-      this.#replicas.set(`${started.nodeId} ${group}`, started)
-      void this.#write(started, record, time, `${writer} ${group}`)
-    }
+    const named = Array.from({ length: this.count }, (_, i) => ({
+      number: i + 1,
+      voters,
+      leader: voters[(i + 1) % voters.length],
+    }))
+    const earlier = this.#earlierRecords.get(nodeId)
+    // A replica that was dropped can start again, and its texts must be new.
+    let starts = 0
+    replicas.host({
+      role: 'kafka',
+      groups: () => named,
+      start: async (shape) => {
+        const { group } = shape
+        const record = this.#recordOf(clusterId, group, earlier)
+        const started = await node.startGroup({
+          ...shape,
+          createMachine: () => new TallyMachine((index, text) => this.#applied(group, record, index, text)),
+          failed: (error) => this.#report(group, `it failed on ${node.name}: ${String(error)}`),
+        })
+        this.#replicas.set(`${started.nodeId} ${group}`, started)
+        void this.#write(started, record, time, `${writer} ${group} ${++starts}`)
+        return { group: started, measure: () => ({ bytes: 0, operations: 0, units: 1 }) }
+      },
+      dropped: async () => undefined,
+    })
+    await replicas.update()
   }
 
   /** Whether these members have a majority in any group. An abandoned removal leaves a group fewer voters than group 0 has. */

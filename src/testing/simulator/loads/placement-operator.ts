@@ -1,6 +1,5 @@
 import { isQuorateError, type SeededRandom } from '../../../base/util/index.ts'
-import { movedTo } from '../../../cluster/controller/index.ts'
-import { placementChange } from '../../../cluster/placement/index.ts'
+import { movedTo, placementChange } from '../../../cluster/placement/index.ts'
 import type { WiredNode } from '../../../server/wiring/index.ts'
 import type { Violation } from '../checkers/index.ts'
 import { topicName } from '../clients/index.ts'

@@ -93,7 +93,7 @@ class QuorateUnderSimulation implements SimulatedServer {
     }
     if (groups instanceof MoreGroups && groups.count > 0) {
       const name = `${setup.name} ${setup.seed}`
-      groups.start(node, time, name).catch(fail)
+      groups.start(node, wired.cluster.replicas, time, name).catch(fail)
       groups.catalog.run({ group: node.group, catalog, time, logger, name }).catch(fail)
     }
     if (setup.shared instanceof RedisServers) setup.shared.areUsed = true

@@ -3,7 +3,7 @@ import test from 'node:test'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 
-test('without placement, the view shows every group on every voter, and the groups that lack one', async (t) => {
+test('without the planner, the view shows every group on every voter, and the groups that lack one', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new PlacedCluster(3)
   await cluster.startAll()

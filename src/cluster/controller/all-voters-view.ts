@@ -3,10 +3,10 @@ import type { PlacementServices } from '../placement/index.ts'
 import type { GroupView, PlacementView } from './view.ts'
 
 /**
- * Adds the groups to the view of a cluster without placement, which has no controller. Each of its nodes has a replica of every
- * group, so this node's own replicas give the sizes.
+ * Adds the groups to the view of a cluster without the planner, which gathers no reports. Each of its nodes has a replica of
+ * every group, so this node's own replicas give the sizes.
  */
-export function withUnplacedGroups(
+export function withGroupsOnAllVoters(
   view: PlacementView,
   { replicas, directory }: Pick<PlacementServices, 'replicas' | 'directory'>,
 ): PlacementView {
