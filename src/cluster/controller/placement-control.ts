@@ -152,9 +152,7 @@ export class PlacementControl {
   ): readonly NewGroup[] {
     if (!this.#options.placements.isActive) return this.#options.allVoters.newGroups(wanted.count)
     const { nodes, groups, copies } = this.#situation()
-    const able = nodes.filter(
-      ({ roles, isDraining, isLeaving }) => roles.includes(wanted.role) && !isDraining && !isLeaving,
-    )
+    const able = nodes.filter(({ roles, isLeaving }) => roles.includes(wanted.role) && !isLeaving)
     const usual = Math.max(1, Math.min(copies[wanted.role].copies, memberCount(able)))
     const placed = placeNewGroups(nodes, groups, { ...wanted, copies: wanted.copies ?? usual })
     if (typeof placed === 'string') throw refusal(placed)

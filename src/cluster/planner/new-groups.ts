@@ -32,16 +32,17 @@ export function defaultCopies(voters: number, nodes: number): Pick<PlannedGroup,
 
 /**
  * The voters and leaders of new groups, or the reason for a refusal. Replicas go to different zones and hosts, and then to the
- * nodes that have the fewest. A silent node gets one only if the others are too few.
+ * nodes that have the fewest. A silent node gets one only if the others are too few, and a draining node only after that: a
+ * drain waits rather than leave a group too few copies.
  */
 export function placeNewGroups(
   nodes: readonly PlannedNode[],
   groups: readonly Pick<PlannedGroup, 'voters' | 'leader'>[],
   { role, count, copies, including = [] }: WantedGroups,
 ): readonly NewGroup[] | string {
-  const able = nodes.filter((node) => node.roles.includes(role) && !node.isDraining && !node.isLeaving)
+  const able = nodes.filter((node) => node.roles.includes(role) && !node.isLeaving)
   if (memberCount(able) < copies) return tooFewNodes(copies, memberCount(able), role)
-  const included = able.filter(({ id }) => including.includes(id))
+  const included = able.filter(({ id, isDraining }) => including.includes(id) && !isDraining)
   if (memberCount(included) < included.length) return 'two processes of one node cannot hold the same group'
   const held = new Map<NodeId, number>()
   const hold = (id: NodeId): void => void held.set(id, (held.get(id) ?? 0) + 1)
@@ -54,6 +55,7 @@ export function placeNewGroups(
       const next = lowest(
         able.filter((node) => !isAmong(node, chosen)),
         (node) => [
+          Number(node.isDraining),
           Number(node.silentMs > quietMsMax),
           crowding(node, chosen),
           held.get(node.id) ?? 0,
@@ -64,7 +66,7 @@ export function placeNewGroups(
     }
     const voters = chosen.map(({ id }) => id)
     const live = reachable(
-      chosen.filter(({ silentMs }) => silentMs <= quietMsMax),
+      chosen.filter(({ silentMs, isDraining }) => silentMs <= quietMsMax && !isDraining),
       role,
     ).map(({ id }) => id)
     voters.forEach(hold)
