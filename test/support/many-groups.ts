@@ -102,7 +102,7 @@ export class ManyGroups {
     })
     if (this.#voters.length === 0) this.#voters = node.raft.configuration.voters
     const catalog = catalogOf(node.group, present(core, 'the node is open'), environment.time)
-    const common = { ...environment, node, catalog, isDataMember: false }
+    const common = { ...environment, node, catalog, isOutsideCore: false }
     const placement = openPlacement({ ...common, nodes: new NodeTable(common), rpc: new NodeRpc(node.rpc) })
     this.running.set(name, { node, catalog, placement, groups: [], machines: [], failures })
     if (isGroupZeroOnly !== true) await this.startGroups(name)

@@ -49,7 +49,7 @@ export class PlacedCluster extends WiredCluster {
   }
 
   get coreLeader(): StoryNode | undefined {
-    return this.nodes.find(({ wired }) => wired?.isDataMember === false && wired.node.group.isSettledLeader)
+    return this.nodes.find(({ wired }) => wired?.isOutsideCore === false && wired.node.group.isSettledLeader)
   }
 
   get placements(): readonly Placement[] {

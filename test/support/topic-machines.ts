@@ -231,9 +231,9 @@ export class TopicMachines {
     })
     const opened = present(core, 'an open node has a state machine')
     const catalog = catalogOf(node.group, opened, environment.time)
-    const nodes = new NodeTable({ ...environment, node, catalog, isDataMember: false })
+    const nodes = new NodeTable({ ...environment, node, catalog, isOutsideCore: false })
     const rpc = new NodeRpc(node.rpc)
-    const placement = openPlacement({ ...environment, node, catalog, nodes, rpc, isDataMember: false })
+    const placement = openPlacement({ ...environment, node, catalog, nodes, rpc, isOutsideCore: false })
     const broker = new TopicBroker({
       ...environment,
       ...placement,

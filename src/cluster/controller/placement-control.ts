@@ -48,7 +48,7 @@ export interface PlacementControlOptions
   readonly time: Time
   readonly logger: Logger
   /** Whether this node has joined without a vote, so that its group 0 is not the core. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   /** The settings from this node's flags. `replicas` activates the planner; the others wait until it is active. */
   readonly flags: SettingChanges
   /** Whether this node listens for Kafka clients. Undefined until the node serves. */
@@ -245,7 +245,7 @@ export class PlacementControl {
   }
 
   #follow(): void {
-    const { placements, catalog, node, flags, isDataMember } = this.#options
+    const { placements, catalog, node, flags, isOutsideCore } = this.#options
     if (this.#flags === 'due' && (placements.isActive || flags.replicas !== undefined)) {
       this.#flags = 'sent'
       if (Object.keys(flags).length > 0 && settingChanges(catalog, 'flags', flags).length > 0)
@@ -257,7 +257,7 @@ export class PlacementControl {
       return
     }
     node.transfers.bytesPerSecond = settingsIn(catalog).moveRate || Number.POSITIVE_INFINITY
-    if (this.#ticker === undefined && !isDataMember) this.#schedule(0)
+    if (this.#ticker === undefined && !isOutsideCore) this.#schedule(0)
   }
 
   /**
@@ -301,7 +301,7 @@ export class PlacementControl {
   }
 
   #leads(): boolean {
-    return !this.#isStopped && !this.#options.isDataMember && this.#options.node.group.isSettledLeader
+    return !this.#isStopped && !this.#options.isOutsideCore && this.#options.node.group.isSettledLeader
   }
 
   /** Returns the report for the controller. A node that does not serve yet refuses, and so counts as silent. */
@@ -339,7 +339,7 @@ export class PlacementControl {
 
   /** Resolves with the response of the controller. Errors: those of `#serve`, `outcome-unknown`. */
   async #ask(request: Request, timeoutMs = callTimeoutMs): Promise<Readonly<Record<string, unknown>>> {
-    const { rpc, time, node, isDataMember } = this.#options
+    const { rpc, time, node, isOutsideCore } = this.#options
     const route: Route<'controller'> = {
       target: 'controller',
       name: 'the leader of the voters',
@@ -347,7 +347,7 @@ export class PlacementControl {
       retryMs,
       attemptMs: callTimeoutMs / 2,
       send: (bytes, options) =>
-        rpc.call(isDataMember ? this.#asker.id : node.group.leader, bytes, { ...options, isSentOnce: true }),
+        rpc.call(isOutsideCore ? this.#asker.id : node.group.leader, bytes, { ...options, isSentOnce: true }),
       isStopped: () => this.#isStopped,
     }
     try {
@@ -414,8 +414,8 @@ export class PlacementControl {
 
   /** Returns the situation without reports. A node then counts as silent if this one has no connection to it. */
   #localSituation(offline = this.#options.liveness.offline(this.#options.nodes.listed)): Situation {
-    const { nodes, node, isDataMember } = this.#options
-    const lasting = isDataMember ? undefined : node.lastingVoters
+    const { nodes, node, isOutsideCore } = this.#options
+    const lasting = isOutsideCore ? undefined : node.lastingVoters
     return situationOf(this.#options, {
       silentMs: (id) => (offline.has(id) ? quietMsMax + 1 : 0),
       isLeaving: (id) => nodes.get(id)?.role === 'voter' && lasting?.includes(id) === false,

@@ -95,7 +95,7 @@ export interface Cluster extends PlacementServices {
 
 export function openCluster(given: ClusterOptions): Cluster {
   const { node, time, logger, entropy, copy, roles, zone, host = '' } = given
-  const isDataMember = copy !== undefined
+  const isOutsideCore = copy !== undefined
   const hasRoles = roles !== undefined
   const self = node.group.nodeId
   const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
@@ -106,14 +106,14 @@ export function openCluster(given: ClusterOptions): Cluster {
     roles,
     zone,
     host,
-    clientUrls: isDataMember ? clientUrls : [],
-    versionMax: isDataMember ? versionMax : undefined,
+    clientUrls: isOutsideCore ? clientUrls : [],
+    versionMax: isOutsideCore ? versionMax : undefined,
     ...processFields(given),
   })
   const seed = Number(self % 1_000n)
   const dataNode = copy && new DataNode({ ...given, rpc, copy, hasRoles, description, seed })
   const { catalog } = dataNode ?? given
-  const options = { ...given, catalog, isDataMember }
+  const options = { ...given, catalog, isOutsideCore }
   const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })

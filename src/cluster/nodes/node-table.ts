@@ -74,7 +74,7 @@ interface NodeTableOptions {
   readonly catalog: Catalog
   readonly time: Time
   /** This node has joined, with or without roles. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly joinToken?: string | undefined
 }
 
@@ -114,7 +114,7 @@ export class NodeTable {
       this.#update()
       this.#tell()
     })
-    if (!options.isDataMember) options.node.peers.admitWith((request) => this.admit(request))
+    if (!options.isOutsideCore) options.node.peers.admitWith((request) => this.admit(request))
   }
 
   /**
@@ -191,7 +191,7 @@ export class NodeTable {
   onChange(listener: () => void): () => void {
     const call = (): void => listener()
     this.#listeners.add(call)
-    if (this.#watcher === undefined && !this.#options.isDataMember) this.#watch()
+    if (this.#watcher === undefined && !this.#options.isOutsideCore) this.#watch()
     return () => void this.#listeners.delete(call)
   }
 
@@ -331,32 +331,32 @@ export class NodeTable {
   }
 
   #reachPeers(): void {
-    const { node, isDataMember } = this.#options
+    const { node, isOutsideCore } = this.#options
     const { core, all, byId, ids, dataMembers } = this.#derived
     if (core === unknownCore) return
     const self = byId.get(node.group.nodeId)
     // Nodes with groups keep their connections open, because any two may share a group or call each other's leaders. Data members
     // connect when they need to.
-    const isStanding = !isDataMember || (self !== undefined && isDataNode(self))
+    const isStanding = !isOutsideCore || (self !== undefined && isDataNode(self))
     const members = [
-      ...(isDataMember ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
+      ...(isOutsideCore ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
       ...all
         .filter(({ role }) => role === 'data')
         .map((one) => ({ ...one, isInCore: false, isStanding: isStanding && isDataNode(one) })),
     ]
     // On a core node, group 0 refuses its own removed members.
-    node.peers.reach({ members, removed: isDataMember ? ids.removed : dataMembers.removed })
+    node.peers.reach({ members, removed: isOutsideCore ? ids.removed : dataMembers.removed })
   }
 
   #source(): Derived['source'] {
-    const { node, catalog, isDataMember } = this.#options
-    return isDataMember ? catalog.get(membersEntryName) : node.memberIds
+    const { node, catalog, isOutsideCore } = this.#options
+    return isOutsideCore ? catalog.get(membersEntryName) : node.memberIds
   }
 
   #derive(before: Derived | undefined): Derived {
-    const { node, catalog, isDataMember } = this.#options
+    const { node, catalog, isOutsideCore } = this.#options
     const copied = catalog.get(membersEntryName)
-    const core = isDataMember
+    const core = isOutsideCore
       ? copied === undefined
         ? unknownCore
         : decodeCoreMembers(copied.value)

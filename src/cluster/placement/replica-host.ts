@@ -16,7 +16,7 @@ interface ReplicaHostOptions {
   readonly self: NodeId
   readonly node: Pick<QuorateNode<unknown>, 'seeds' | 'storedGroups' | 'dropGroup'>
   /** This node has no replica of group 0, so it holds only what the planner gives it. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly nodes: Nodes
   readonly placements: PlacementTable
   readonly time: Time
@@ -93,11 +93,11 @@ export class ReplicaHost {
 
   /** Whether this node should have a replica of the group. */
   holds(number: number): boolean {
-    const { placements, self, isDataMember } = this.#options
+    const { placements, self, isOutsideCore } = this.#options
     const placement = placements.get(number)
     if (placement !== undefined && placements.isActive)
       return isHolder(placement, self) || this.#ahead.get(number) === placement.epoch
-    return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isDataMember
+    return this.#children.get(number)?.parent.group.replicas.voters.includes(self) ?? !isOutsideCore
   }
 
   /** Registers a protocol. It must call `update` whenever its groups have changed. */

@@ -11,7 +11,7 @@ import { GroupSplits } from './splits.ts'
 
 interface PlacementOptions {
   readonly node: QuorateNode<unknown>
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly catalog: Catalog
   readonly nodes: Nodes & { list(): MemberIds }
   readonly rpc: NodeRpc
@@ -44,7 +44,7 @@ export function openPlacement(options: PlacementOptions): PlacementServices & { 
     changed: () => {
       const [named] = replicas.named
       if (named !== undefined) directory.start()
-      if (named !== undefined && !options.isDataMember) allVoters.start()
+      if (named !== undefined && !options.isOutsideCore) allVoters.start()
       splits.changed()
     },
   })

@@ -10,7 +10,7 @@ export interface UnfinishedChangesOptions {
   readonly placements: Pick<PlacementTable, 'pendingSplits'>
   readonly node: { readonly group: { readonly isSettledLeader: boolean } }
   /** This node has joined, with or without roles. */
-  readonly isDataMember?: boolean | undefined
+  readonly isOutsideCore?: boolean | undefined
 }
 
 /** What one protocol knows about its changes. */
@@ -88,8 +88,8 @@ export class UnfinishedChanges {
 
   /** Schedules the resumption of the unfinished changes. Every member of the core does so, because it may become the leader. */
   #look(): void {
-    const { time, catalog, isDataMember } = this.#options
-    if (isDataMember || this.#isStopped || this.#timer !== undefined) return
+    const { time, catalog, isOutsideCore } = this.#options
+    if (isOutsideCore || this.#isStopped || this.#timer !== undefined) return
     const entries = this.#kind.prefixes.flatMap((prefix) => catalog.entries(prefix))
     if (entries.length > 0) this.#timer = time.startTimer(resumeEveryMs, () => void this.#resume(entries))
   }

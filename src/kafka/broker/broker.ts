@@ -71,7 +71,7 @@ export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
   readonly nodes: Pick<NodeTable, 'all' | 'list' | 'memberOf' | 'clusterVersion'>
   /** This node has no replica of the cluster's group 0. */
-  readonly isDataMember?: boolean
+  readonly isOutsideCore?: boolean
   readonly controller: PlacedGroupsOptions['controller']
   readonly catalog: Catalog
   readonly rpc: NodeRpc
@@ -466,7 +466,7 @@ export class TopicBroker implements Broker {
   #startTicker(): void {
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
       this.#startTicker()
-      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
+      if (!this.#options.isOutsideCore && this.#options.node.group.isSettledLeader) this.reassignments.poll()
       this.groups.poll()
       this.shares.poll()
       this.transactions.poll()

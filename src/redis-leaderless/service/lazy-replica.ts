@@ -47,7 +47,7 @@ interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFr
   readonly liveness: Liveness
   readonly rpc: NodeRpc
   readonly server: RedisServer
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   /**
    * True in a role process. The member's replica is in the main process, so this one stays empty and has no peers. Default:
    * false.
@@ -155,7 +155,7 @@ export class LazyReplica {
       catalog,
       liveness,
       server,
-      isDataMember,
+      isOutsideCore,
       isRoleProcess,
       entropy,
       redisSplitRule = 'keep-all',
@@ -170,7 +170,7 @@ export class LazyReplica {
       members: this.#members,
       placement: isRoleProcess
         ? fixedPlacement
-        : Object.assign(placementInCatalog(catalog, isDataMember ? undefined : group), {
+        : Object.assign(placementInCatalog(catalog, isOutsideCore ? undefined : group), {
             isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
           }),
       isCutOff: redisSplitRule === 'keep-all' || isRoleProcess ? undefined : () => liveness.isCutOff,

@@ -28,7 +28,7 @@ interface ConsistentRedisOptions
   readonly nodes: Pick<NodeTable, 'all' | 'list' | 'listMembers'>
   readonly rpc: NodeRpc
   /** True if this node has no replica of group 0. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
 }
 
 /** Asks the leader of a Redis group to take the settings of the catalog into its log. */
@@ -95,7 +95,7 @@ export class ConsistentRedis implements ConsistentDatabases {
   get hasReplica(): boolean {
     const { routes } = this
     if (routes.group !== undefined || routes.failure !== undefined) return routes.hasReplica
-    return !this.exists && !this.#options.isDataMember
+    return !this.exists && !this.#options.isOutsideCore
   }
 
   /** The lowest number among these databases. */
@@ -151,8 +151,8 @@ export class ConsistentRedis implements ConsistentDatabases {
   }
 
   async freeze(): Promise<Frozen | undefined> {
-    const { node, isDataMember } = this.#options
-    if (isDataMember) await this.open()
+    const { node, isOutsideCore } = this.#options
+    if (isOutsideCore) await this.open()
     else if (!this.exists) {
       await node.group.readBarrier({ timeoutMs: createMsMax })
       if (!this.exists) return undefined
@@ -167,8 +167,8 @@ export class ConsistentRedis implements ConsistentDatabases {
   }
 
   async #open(): Promise<void> {
-    const { node, catalog, isDataMember } = this.#options
-    if (isDataMember) return this.exists ? undefined : this.#openAtCore()
+    const { node, catalog, isOutsideCore } = this.#options
+    if (isOutsideCore) return this.exists ? undefined : this.#openAtCore()
     if (firstVoters(catalog) === undefined)
       await createGroup(catalog, () => node.lastingVoters ?? node.raft.configuration.voters, createMsMax)
     if (this.routes.failure === undefined) await this.start()

@@ -168,7 +168,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 
   get hasJoined(): boolean {
-    return this.#identity.isJoined || this.#identity.isDataMember === true
+    return this.#identity.isJoined || this.#identity.isOutsideCore === true
   }
 
   get marks(): GroupMarks {
@@ -218,7 +218,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   /** Whether this node is the only voter of the cluster's group 0, and listens for peers. */
   get #isLoneVoter(): boolean {
     const isListening = this.#options.listenPeerAddresses.length > 0
-    return isListening && this.#identity.isDataMember !== true && this.#group?.isOnlyVoter === true
+    return isListening && this.#identity.isOutsideCore !== true && this.#group?.isOnlyVoter === true
   }
 
   openSnapshot(): Promise<SnapshotSource> {
@@ -372,24 +372,27 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ended: (error) => this.#fail(error),
     })
     this.#group = group
-    const isDataMember = this.#identity.isDataMember === true
+    const isOutsideCore = this.#identity.isOutsideCore === true
     this.#damage = new DamageWatch({
       ...this.#options,
       log,
       identity: this.#identity,
       saveIdentity: () => this.#saveIdentity(),
       store: watchStore({ logger, dataDirectory, backend, machine, group }),
-      hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
+      hasPeers: () => isOutsideCore || hasOtherVoters(group.raftView.configuration, nodeId),
       isRunning: (other) => other === group || this.#others.get(other.number) === other,
       failed: (error) => this.#fail(error),
     })
     this.#damage.add({ group, snapshots })
-    if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
+    if (this.#identity.isOutsideCore === true) this.peers.reach(coreMembers(this.#identity))
     await this.peers.listen(group)
     const isNew = restore.end.index === 0
     // Before it acts alone, the node listens for former members: all initial members may have lost their data, and then only the
     // members that were added later know that a cluster exists.
-    if (this.#isLoneVoter || (isNew && !isJoined && !isDataMember && this.#options.initialState === 'auto')) {
+    if (
+      this.#isLoneVoter ||
+      (isNew && !isJoined && !isOutsideCore && this.#options.initialState === 'auto')
+    ) {
       await listenForFormerMembers({ ...this.#options, isNew, hasFailed: () => this.#hasFailed })
       if (this.#hasFailed) throw this.#failure
     }
@@ -446,7 +449,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
         const placed = definition.placement?.()
         const holders = placed && [...placed.voters, ...(placed.former ?? [])]
         const hasPeers =
-          this.#identity.isDataMember === true || !isAlone(first.raftView.configuration, nodeId)
+          this.#identity.isOutsideCore === true || !isAlone(first.raftView.configuration, nodeId)
         if (isLocal || !(holders?.some((id) => id !== nodeId) ?? hasPeers)) throw aloneError(cause)
         // Log, term and vote are intact, and the other members have the state.
         logger.log('error', 'state-damaged', { cause: cause.message })
@@ -690,9 +693,9 @@ function tooOldError(used: number, known: number): QuorateError {
 }
 
 /** Returns the first member list of this node's group 0. That of a data member is local, so it has only this node. */
-function firstMembers({ members, nodeId, isDataMember }: Identity): MemberList {
+function firstMembers({ members, nodeId, isOutsideCore }: Identity): MemberList {
   const list = decodeMemberList(members)
-  return isDataMember === true ? { ...list, members: list.members.filter(({ id }) => id === nodeId) } : list
+  return isOutsideCore === true ? { ...list, members: list.members.filter(({ id }) => id === nodeId) } : list
 }
 
 /** Returns the members of the core as they were when this data member joined. */

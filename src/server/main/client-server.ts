@@ -65,7 +65,7 @@ export function createClientServer(
 ): ClientServer {
   const { time, logger } = environment
   const {
-    isDataMember,
+    isOutsideCore,
     node,
     cluster: { rpc, nodes },
   } = wired
@@ -133,7 +133,7 @@ export function createClientServer(
     time,
     calls: grpc.calls,
     gateway,
-    locks: isDataMember ? undefined : new LockFinder(leasesForConsole(wired)),
+    locks: isOutsideCore ? undefined : new LockFinder(leasesForConsole(wired)),
     hasUsers: () => wired.access.control.isEnabled,
     report: async () => ({
       ...(await reports.read()),
@@ -191,11 +191,11 @@ export async function listenForClients(
 
 /** A data node knows the members of the core only from the catalog. */
 function coreForConsole({
-  isDataMember,
+  isOutsideCore,
   node: { group },
   cluster,
 }: WiredNode): MemberReportsOptions['group'] {
-  if (!isDataMember) return group
+  if (!isOutsideCore) return group
   return {
     nodeId: group.nodeId,
     clusterId: group.clusterId,

@@ -19,7 +19,7 @@ export function readingOf(wired: WiredNode, calls: CallCounts): Reading {
   return {
     counters: {
       etcdCalls,
-      entries: role === 'leader' && !wired.isDataMember ? commitIndex : undefined,
+      entries: role === 'leader' && !wired.isOutsideCore ? commitIndex : undefined,
       diskWrites: durableWrites,
       diskWriteMs: writeTimes.sumMs,
       kafkaRecordsIn: recordsIn,

@@ -74,7 +74,7 @@ export class ServerMonitor implements StatusSource {
     this.health = wired.health
     this.#topics = new TopicMeasures(wired.broker, time, () => wired.served?.kafka)
     const leadsKeys = (): boolean => wired.node.group.isSettledLeader
-    this.#jobs = wired.isDataMember ? undefined : new JobMetrics({ jobs: wired.jobs, time, leadsKeys })
+    this.#jobs = wired.isOutsideCore ? undefined : new JobMetrics({ jobs: wired.jobs, time, leadsKeys })
     this.#operations = new OperationCounts(wired.core)
     this.#processes = new ProcessReports({
       rpc: wired.cluster.rpc,
@@ -113,7 +113,7 @@ export class ServerMonitor implements StatusSource {
     const own = node.group.status()
     // A data member leads a private group 0, which means nothing to the cluster.
     const leader = cluster.coreCalls?.isLost ? noNode : own.leader
-    const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
+    const group = wired.isOutsideCore ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
     const damage = damageOf(wired)
     const { total, used, jobs } = backend.sizeBytes()
     const problems = [

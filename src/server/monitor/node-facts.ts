@@ -31,7 +31,7 @@ export async function nodeFactsOf(
     monitor.volume.read(volumeMsMax),
     wired.platform.certificateEnds?.(),
   ])
-  const jobs = wired.isDataMember ? undefined : await jobUsageOf(wired)
+  const jobs = wired.isOutsideCore ? undefined : await jobUsageOf(wired)
   const status = monitor.status()
   const { group, store, budget, log, redis, redisDatabases: databases } = status
   const tlsProblem = await wired.platform.tlsProblem?.()
@@ -79,7 +79,7 @@ export async function nodeFactsOf(
     ),
     transactions: openTransactionsOf(wired).slice(0, transactionCountMax),
     unfinishedRestores:
-      !wired.isDataMember && wired.node.group.isSettledLeader ? wired.broker.restores.unfinished : [],
+      !wired.isOutsideCore && wired.node.group.isSettledLeader ? wired.broker.restores.unfinished : [],
     unscrapedMs: config.metricsAddresses.length === 0 ? undefined : monitor.unscrapedMs,
   }
 }

@@ -24,7 +24,7 @@ const responseMsMax = 5_000
 
 export function serveReplicaChecks(wired: WiredNode): void {
   serve(wired.cluster.rpc, checkReplicas, async () => {
-    const first = wired.isDataMember ? [] : [{ number: 0, group: wired.node.group }]
+    const first = wired.isOutsideCore ? [] : [{ number: 0, group: wired.node.group }]
     const checks = [...first, ...wired.cluster.replicas.all].map(({ number, group }) =>
       check(wired, number, group),
     )

@@ -43,7 +43,7 @@ interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'
   readonly server: RedisServer
   /** The server of the sharded database. */
   readonly clusterServer: RedisServer
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly isRoleProcess: boolean
   /** The role processes of this member. */
   readonly processes?: readonly string[] | undefined
@@ -192,8 +192,8 @@ export class Databases {
    * waits for its conversion, because its first clients would choose their features by the old mode.
    */
   async awaitMode(timeoutMs: number): Promise<void> {
-    const { node, isDataMember } = this.#options
-    if (!isDataMember && node.group.status().leader === noNode) return
+    const { node, isOutsideCore } = this.#options
+    if (!isOutsideCore && node.group.status().leader === noNode) return
     await this.#keeper.until(() => !this.#keeper.isUndecided && !this.#keeper.convertsAlone, timeoutMs)
   }
 

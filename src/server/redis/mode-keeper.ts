@@ -19,7 +19,7 @@ import { askAboutMode, readRecord, recordMsMax } from './mode-calls.ts'
 import { decideMode, respondToSurvey, type SurveyOptions } from './mode-survey.ts'
 
 interface ModeKeeperOptions extends SurveyOptions {
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   /** A role process stays fenced, because its member's always-writable data is in the main process. */
   readonly isRoleProcess: boolean
   readonly disk: Disk
@@ -71,7 +71,7 @@ export class ModeKeeper {
     this.#isNew = marks.isNew
     this.#nextLogMs = time.monotonicMs() + logDelayMs
     // The catalog of a data member lists that node, so it shows every attempt that may have missed it.
-    const hasJoined = options.isDataMember ? this.#record.isConverting === true : node.hasJoined
+    const hasJoined = options.isOutsideCore ? this.#record.isConverting === true : node.hasJoined
     this.fence = options.isRoleProcess
       ? 'all'
       : fenceAtStart({ ...marks, flag, hasJoined, hasRecord: this.#hasRecord })
@@ -221,8 +221,10 @@ export class ModeKeeper {
 
   /** Without a recorded mode, the core nodes ask for the default. */
   get #wantsConversion(): boolean {
-    const { redisMode: flag, isDataMember } = this.#options
-    return !this.isConsistent && (flag === 'consistent' || (this.#record.mode === undefined && !isDataMember))
+    const { redisMode: flag, isOutsideCore } = this.#options
+    return (
+      !this.isConsistent && (flag === 'consistent' || (this.#record.mode === undefined && !isOutsideCore))
+    )
   }
 
   get #hasWork(): boolean {
@@ -249,10 +251,10 @@ export class ModeKeeper {
   }
 
   async #step(): Promise<void> {
-    const { node, isDataMember } = this.#options
+    const { node, isOutsideCore } = this.#options
     const roundCount = this.#roundCount
     // Once this node is published in the cluster, every later attempt includes it.
-    if (!isDataMember) await node.published({ timeoutMs: recordMsMax })
+    if (!isOutsideCore) await node.published({ timeoutMs: recordMsMax })
     const { record } = await this.#askCore('read')
     this.#follow(record ?? {})
     if (this.isConsistent) return
@@ -261,8 +263,8 @@ export class ModeKeeper {
     if (record?.isConverting !== true) {
       if (!this.#wantsConversion) return
       // The core nodes make the first record.
-      if (isDataMember && record === undefined) return
-      const outcome = isDataMember ? { obstacle: undefined } : await decideMode(this.#options)
+      if (isOutsideCore && record === undefined) return
+      const outcome = isOutsideCore ? { obstacle: undefined } : await decideMode(this.#options)
       if (outcome === 'decided' || this.isConsistent) return
       if (outcome.obstacle !== undefined) return this.#waitFor(outcome.obstacle)
     }
@@ -292,8 +294,8 @@ export class ModeKeeper {
 
   /** A data member asks the core nodes in turn. */
   async #askCore(request: 'read' | 'convert'): Promise<ModeResponse> {
-    const { nodes, rpc, isDataMember } = this.#options
-    if (!isDataMember) return this.respond(request)
+    const { nodes, rpc, isOutsideCore } = this.#options
+    if (!isOutsideCore) return this.respond(request)
     const core: readonly NodeId[] = nodes.all().flatMap(({ id, role }) => (role === 'data' ? [] : [id]))
     let failure: unknown = new QuorateError('no-leader', 'no member with a vote is known')
     for (const id of core) {

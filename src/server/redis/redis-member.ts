@@ -60,7 +60,7 @@ interface RedisParts extends Omit<Cluster, 'ready' | 'stop'> {
   readonly controller: Pick<PlacementControl, 'newGroups'>
   readonly disk: Disk
   readonly access: RedisAccess
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly isRoleProcess: boolean
   /** The size of a log entry of the consistent databases. */
   readonly partBytesMax: number | undefined

@@ -26,8 +26,8 @@ export function budgetClusterOf(wired: WiredNode): BudgetCluster {
         resource === 'disk' ? 'disk-space' : resource,
       )
     },
-    refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
-    limitKeys: wired.isDataMember
+    refuseKeys: wired.isOutsideCore ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
+    limitKeys: wired.isOutsideCore
       ? undefined
       : (bytes) =>
           wired.quota.diskMeasured(bytes - wired.core.pending.bytes, wired.node.log.gauges.queuedBytes),

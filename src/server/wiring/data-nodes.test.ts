@@ -100,7 +100,7 @@ test('after a failover of the core, all data nodes have the same node table, and
   const names = Array.from({ length: count }, (_, i) => `d${i + 1}`)
   const data = await cluster.addDataNodes(names, ['--listen-redis-urls='])
   const leader = present(
-    cluster.nodes.find((node) => !wired(node).isDataMember && wired(node).node.group.isSettledLeader),
+    cluster.nodes.find((node) => !wired(node).isOutsideCore && wired(node).node.group.isSettledLeader),
     'one leads',
   )
   const leaderId = wired(leader).node.group.nodeId

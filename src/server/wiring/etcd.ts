@@ -37,7 +37,7 @@ export function etcdServicesOf(
 ): GrpcServices {
   const services = createEtcdServices({ ...etcdNodeOf(wired, downloads), checkup })
   const { platform, node, cluster } = wired
-  if (!wired.isDataMember) {
+  if (!wired.isOutsideCore) {
     wired.parts.add(new CallHost({ ...platform, services, group: node.group, rpc: cluster.rpc }))
     return services
   }

@@ -13,7 +13,7 @@ interface InitialRootOptions {
   readonly catalog: Catalog
   readonly access: NodeAccess
   /** A node that has joined leaves the change to the voters. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly entropy: Entropy
   readonly time: Time
   readonly logger: Logger
@@ -53,7 +53,7 @@ export async function awaitInitialRoot(
 async function createRoot(readPassword: () => string, options: InitialRootOptions): Promise<void> {
   const { catalog, access, entropy, logger } = options
   await catalog.confirm(timeoutMs)
-  if (options.isDataMember || access.control.user(rootUser) !== undefined) return
+  if (options.isOutsideCore || access.control.user(rootUser) !== undefined) return
   const credentials = await access.authenticator.hashPassword(readPassword())
   const tokenKey = new Uint8Array(tokenKeyBytes)
   entropy.fill(tokenKey)

@@ -20,7 +20,7 @@ interface JobParts extends GroupZero {
   readonly quota: StoreQuota
   readonly users: AccessControl
   /** A data member's group 0 is private, so it runs no bridge from topics. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
 }
 
 /**
@@ -33,12 +33,12 @@ export function openJobs(
   given: JobParts,
   parts: Parts,
 ): JobService {
-  const { node, core, cluster, broker, quota, users, isDataMember } = given
+  const { node, core, cluster, broker, quota, users, isOutsideCore } = given
   const { group } = node
   const { time, entropy, logger } = platform
   const quotaBytes = config.jobsQuotaBytes ?? defaultJobsQuotaBytes
   const isUpgraded = (): boolean => cluster.clusterVersion.has(jobsClusterVersion)
-  const migration = isDataMember
+  const migration = isOutsideCore
     ? undefined
     : new JobQueueMigration({ time, entropy, logger, group, core, broker, jobs: () => jobs, isUpgraded })
   const jobs: JobService = new JobService(

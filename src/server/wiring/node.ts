@@ -99,7 +99,7 @@ export class WiredNode implements GroupZero {
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
   /** Whether the node has joined with --join, with or without roles. Its group 0 is then private. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   /** Whether the node has joined without roles. It then serves no other clients, and changes no users. */
   readonly servesOnlyRedis: boolean
   /** Undefined until `serve` resolves. */
@@ -162,8 +162,8 @@ export class WiredNode implements GroupZero {
     this.core = core
     this.backend = backend
     this.#copy = copy
-    this.isDataMember = copy !== undefined
-    this.servesOnlyRedis = this.isDataMember && config.roles === undefined
+    this.isOutsideCore = copy !== undefined
+    this.servesOnlyRedis = this.isOutsideCore && config.roles === undefined
     this.parts = parts
     this.cluster = parts.add(
       openCluster({
@@ -198,11 +198,11 @@ export class WiredNode implements GroupZero {
     )
     this.quota = quotaOf(groupZero, config.quotaBytes, platform.time)
     const users = this.access.control
-    const { cluster, broker, quota, isDataMember } = this
+    const { cluster, broker, quota, isOutsideCore } = this
     this.jobs = openJobs(
       config,
       platform,
-      { ...groupZero, cluster, broker, quota, users, isDataMember },
+      { ...groupZero, cluster, broker, quota, users, isOutsideCore },
       parts,
     )
     const processes = new ProcessHealth({
@@ -221,10 +221,10 @@ export class WiredNode implements GroupZero {
     this.health = parts.add(
       new MemberHealth({ ...common, processes, degradation, quota: this.quota, dataNode }),
     )
-    if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
+    if (!this.isOutsideCore) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     const { compaction: policy } = config
-    if (policy.kind !== 'off' && !this.isDataMember)
+    if (policy.kind !== 'off' && !this.isOutsideCore)
       parts.add(
         new AutoCompaction({ ...common, policy, backend, gossip: this.cluster.gossip, quota: this.quota }),
       )
@@ -266,14 +266,14 @@ export class WiredNode implements GroupZero {
     }
     await this.cluster.ready()
     checkRedisMode(this.config.redisMode, this.catalog)
-    const { config, platform, catalog, access, isDataMember } = this
-    if (!isDataMember) {
+    const { config, platform, catalog, access, isOutsideCore } = this
+    if (!isOutsideCore) {
       const users = kafkaAccess(access, catalog, config, platform)
       const migrated = this.parts.add(new PatternRoleMigration(users, platform)).run()
       if (isCurrent) await migrated
     }
     if (config.readInitialRootPassword !== undefined)
-      await awaitInitialRoot(config.readInitialRootPassword, { ...platform, catalog, access, isDataMember })
+      await awaitInitialRoot(config.readInitialRootPassword, { ...platform, catalog, access, isOutsideCore })
   }
 
   /** Listens for Kafka and Redis clients, and starts webhooks and gossip. Errors: `address-in-use`, `address-invalid`. */
@@ -294,7 +294,7 @@ export class WiredNode implements GroupZero {
         controller: this.controller,
         access: { ...access, writer: this.servesOnlyRedis ? undefined : topics.access },
         disk: platform.disk,
-        isDataMember: this.isDataMember,
+        isOutsideCore: this.isOutsideCore,
         isRoleProcess: config.roleProcess !== undefined,
         partBytesMax: platform.overrides?.redisPartBytesMax,
         created: (databases) => {
@@ -378,7 +378,7 @@ function startingError(): QuorateError {
   return new QuorateError('no-leader', 'this member is still starting')
 }
 
-function accessOf({ catalog, platform, node, cluster, isDataMember, parts }: WiredNode): NodeAccess {
+function accessOf({ catalog, platform, node, cluster, isOutsideCore, parts }: WiredNode): NodeAccess {
   const control = new AccessControl(catalog)
   const authenticator = platform.createAuthenticator({
     users: control,
@@ -390,7 +390,7 @@ function accessOf({ catalog, platform, node, cluster, isDataMember, parts }: Wir
   })
   const lease = new NodeAccessLease({
     self: node.group.nodeId,
-    isInCore: !isDataMember,
+    isInCore: !isOutsideCore,
     users: control,
     catalog,
     nodes: cluster.nodes,
@@ -398,7 +398,7 @@ function accessOf({ catalog, platform, node, cluster, isDataMember, parts }: Wir
     time: platform.time,
     logger: platform.logger,
     // A node outside the core stores its copy before it shows it.
-    isDurable: () => isDataMember || node.marks.durableAppliedIndex >= control.version,
+    isDurable: () => isOutsideCore || node.marks.durableAppliedIndex >= control.version,
     isConnected: (id) => node.unreachableMs(id) === 0,
     servesWithoutLogin: async (id) =>
       (await askDirectly({ platform, node, cluster }, id))?.needsLogin === false,

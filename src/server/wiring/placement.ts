@@ -9,7 +9,7 @@ import type { ServedKafka } from './kafka.ts'
 interface ControlledNode {
   readonly node: QuorateNode<unknown>
   readonly cluster: Cluster
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   readonly served: { readonly kafka: ServedKafka } | undefined
 }
 
@@ -18,7 +18,7 @@ export function openPlacementControl(
   platform: NodePlatform,
   wired: ControlledNode,
 ): PlacementControl {
-  const { node, cluster, isDataMember } = wired
+  const { node, cluster, isOutsideCore } = wired
   const { time, logger, budget, disk } = platform
   const spareSpace = async (): Promise<SpareSpace> => {
     if (budget?.spare !== undefined) return budget.spare()
@@ -33,7 +33,7 @@ export function openPlacementControl(
     node,
     time,
     logger,
-    isDataMember,
+    isOutsideCore,
     spareSpace,
     slotHolders: () => slotHolders(cluster.catalog, (id) => cluster.nodes.get(id)?.isDraining === true),
     flags: config.placement ?? {},

@@ -56,7 +56,7 @@ export class BackedUpCluster extends ServingCluster {
   override async start(node: StoryNode): Promise<void> {
     await super.start(node)
     const { wired } = node
-    if (wired?.isDataMember === false)
+    if (wired?.isOutsideCore === false)
       wired.scheduleBackups(this.objects.url, (lease, signal) => this.#backUp(wired, lease, signal))
   }
 

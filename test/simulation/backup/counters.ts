@@ -60,7 +60,7 @@ export class Clients {
     const { scheduler, nodes } = this.#cluster
     for (; ; await scheduler.wait(20)) {
       const { wired } = this.#random.pick(nodes)
-      if (wired?.served === undefined || (needsVoter && wired.isDataMember)) continue
+      if (wired?.served === undefined || (needsVoter && wired.isOutsideCore)) continue
       try {
         const outcome = await Promise.race([
           attempt(wired).then((result) => ({ result })),

@@ -39,7 +39,7 @@ export class BridgedCluster {
   /** The voter that leads the keys, if there is one. */
   get leader(): StoryNode | undefined {
     return this.cluster.nodes.find(
-      ({ wired }) => wired?.isDataMember === false && wired.node.group.isSettledLeader,
+      ({ wired }) => wired?.isOutsideCore === false && wired.node.group.isSettledLeader,
     )
   }
 

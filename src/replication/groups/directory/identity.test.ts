@@ -9,7 +9,7 @@ test('a written identity survives a power cut that loses everything that was not
   await disk.makeDirectory('/data')
   const ids = { clusterId: 1n, nodeId: 2n, directoryId: 3n }
   for (const isReady of [false, true]) {
-    const identity = { ...ids, isReady, isJoined: false, isDataMember: false, members: emptyBytes }
+    const identity = { ...ids, isReady, isJoined: false, isOutsideCore: false, members: emptyBytes }
     await writeIdentity(disk, '/data', identity)
     disk.crash('nothing')
     assert.deepEqual(await readIdentity(disk, '/data'), identity)

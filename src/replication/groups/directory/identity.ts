@@ -26,7 +26,7 @@ export interface Identity {
   /** The member joined a running cluster. Then `members` only has the addresses to connect to, and the log says who votes. */
   readonly isJoined: boolean
   /** The node belongs to the cluster without a vote, and its group 0 is local. `members` has the core as of its join. */
-  readonly isDataMember?: boolean
+  readonly isOutsideCore?: boolean
   /**
    * A child of a split may have no snapshot yet, so that its first state exists only in its parent's log (`reseed`). The file has
    * version 2 then.
@@ -46,7 +46,7 @@ export function encodeIdentity(identity: Identity): Uint8Array {
   writer.raw(magic)
   writer.u8(identity.hasUnsavedChild === true ? versions.unsavedChild : versions.usual)
   writer.u8(
-    (identity.isReady ? 1 : 0) | (identity.isJoined ? 2 : 0) | (identity.isDataMember === true ? 4 : 0),
+    (identity.isReady ? 1 : 0) | (identity.isJoined ? 2 : 0) | (identity.isOutsideCore === true ? 4 : 0),
   )
   writer.u64(identity.clusterId)
   writer.u64(identity.nodeId)
@@ -111,7 +111,7 @@ function decodeIdentity(bytes: Uint8Array, path: string): Identity {
     directoryId: reader.u64(),
     isReady: (flags & 1) !== 0,
     isJoined: (flags & 2) !== 0,
-    isDataMember: (flags & 4) !== 0,
+    isOutsideCore: (flags & 4) !== 0,
     members: reader.sized().slice(),
   }
   reader.finish('the identity file')

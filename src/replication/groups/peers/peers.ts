@@ -336,7 +336,7 @@ export class Peers {
 
   *#quorums(): Iterable<Quorum> {
     yield* this.#options.groups.quorums()
-    if (this.#options.identity.isDataMember === true)
+    if (this.#options.identity.isOutsideCore === true)
       yield { group: 0, voters: this.outside.members.flatMap(({ id, isInCore }) => (isInCore ? id : [])) }
   }
 
@@ -468,7 +468,7 @@ export class Peers {
       )
     }
     // Data members are only removed by an operator, and have no list of their own that could disagree.
-    if (reason === 'removed' && (this.#options.identity.isDataMember === true || this.#isRemoved())) {
+    if (reason === 'removed' && (this.#options.identity.isOutsideCore === true || this.#isRemoved())) {
       // A client that asked this member for its removal gets the response first. The next refusal ends the node.
       if (this.#source?.changes.confirmOwnRemoval() === true) return
       failed(
@@ -560,8 +560,8 @@ export class Peers {
   async #identify(request: WhoAmI, source: MemberSource): Promise<YouAre | NotFounded | undefined> {
     const { joining, peerUrls } = request
     if (joining !== undefined) return this.#takeIn({ ...joining, peerUrls }, source)
-    const { clusterId, isDataMember, isJoined } = this.#options.identity
-    if (isDataMember === true)
+    const { clusterId, isOutsideCore, isJoined } = this.#options.identity
+    if (isOutsideCore === true)
       throw new QuorateError('handshake-refused', 'this is a data member, which does not know the others')
     // A founder that has never had a leader cannot read the members. It says so, because the asking node may be the second
     // founder that it needs for a majority.
@@ -581,7 +581,7 @@ export class Peers {
   async #takeIn(request: JoinRequest, source: MemberSource): Promise<YouAre> {
     const { node, identity } = this.#options
     const isChecked = request.isChecked && node.arePeersChecked === true
-    if (identity.isDataMember === true) {
+    if (identity.isOutsideCore === true) {
       const { peerUrls, ...joining } = request
       const core = this.outside.members.filter(({ isInCore }) => isInCore)
       return askWhoIAm({

@@ -182,7 +182,7 @@ export class DamageWatch implements NodeDamage {
 
   async #tick(): Promise<void> {
     const { disk, dataDirectory, log, logger, identity, hasPeers } = this.#options
-    const { isDataMember = false } = identity
+    const { isOutsideCore = false } = identity
     this.#ticks++
     for (const number of this.#replicas.keys())
       if (this.#running(number) === undefined) this.#replicas.delete(number)
@@ -194,7 +194,7 @@ export class DamageWatch implements NodeDamage {
     if (this.#incomplete.size > 0 && this.#ticks % ticksPerComplaint === 0)
       logger.log('error', 'log-not-repaired', { groups: [...this.#incomplete].join(), advice })
     if (this.#ticks % ticksPerNote !== 0 || log.gauges.recordsWritten === this.#recordsAtNote) return
-    if (hasPeers()) await log.noteEnds((group) => group >= localGroupFirst || (group === 0 && isDataMember))
+    if (hasPeers()) await log.noteEnds((group) => group >= localGroupFirst || (group === 0 && isOutsideCore))
     this.#recordsAtNote = log.gauges.recordsWritten
   }
 

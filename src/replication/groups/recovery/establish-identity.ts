@@ -31,7 +31,7 @@ const joinTimeoutMs = 30_000
  */
 export async function establishIdentity<Result>(options: NodeOptions<Result>): Promise<Identity> {
   const { disk, dataDirectory, joinAddresses = [] } = options
-  const isDataMember = joinAddresses.length > 0
+  const isOutsideCore = joinAddresses.length > 0
   await disk.makeDirectory(dataDirectory)
   if (await hasMark(disk, dataDirectory, 'restoring')) {
     const advice =
@@ -41,10 +41,10 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
   }
   const found = await readIdentity(disk, dataDirectory)
   if (found !== undefined) {
-    if ((found.isDataMember ?? false) !== isDataMember) throw otherRoleError(dataDirectory, isDataMember)
+    if ((found.isOutsideCore ?? false) !== isOutsideCore) throw otherRoleError(dataDirectory, isOutsideCore)
     return found
   }
-  if (isDataMember) return await joinWithLastingId(options, joinAddresses)
+  if (isOutsideCore) return await joinWithLastingId(options, joinAddresses)
   const identity = await { new: newIdentity, existing: joinCluster, auto: joinOrFound }[options.initialState](
     options,
   )
@@ -193,13 +193,13 @@ async function joinAsDataMember<Result>(
     directoryId: id,
     isReady: false,
     isJoined: false,
-    isDataMember: true,
+    isOutsideCore: true,
     members,
   }
 }
 
-function otherRoleError(dataDirectory: string, isDataMember: boolean): QuorateError {
-  const text = isDataMember
+function otherRoleError(dataDirectory: string, isOutsideCore: boolean): QuorateError {
+  const text = isOutsideCore
     ? 'a member with a copy of the log, which cannot become a data member: start it without --join, or use another directory'
     : 'a data member: start it with --join, or use another directory'
   return new QuorateError('data-wrong-cluster', `${dataDirectory} belongs to ${text}`)

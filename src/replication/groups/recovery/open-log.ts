@@ -67,18 +67,18 @@ export function hasOtherVoters({ voters, outgoing }: Configuration, nodeId: Node
 
 function otherCopies(
   { forceNewCluster }: NodeOptions<unknown>,
-  { nodeId, members, isDataMember = false }: Identity,
+  { nodeId, members, isOutsideCore = false }: Identity,
   openSnapshots: OpenSnapshots,
 ): OtherCopies {
   const isReplicated = async (group: number, inLog: Configuration | undefined): Promise<boolean> => {
-    if (group >= localGroupFirst || (group === 0 && isDataMember)) return false
+    if (group >= localGroupFirst || (group === 0 && isOutsideCore)) return false
     const first = group === 0 ? configurationOf(decodeMemberList(members)) : undefined
     const newest = inLog ?? (await openSnapshots(group)).list()[0]?.mark.configuration ?? first
     return newest === undefined || hasOtherVoters(newest, nodeId)
   }
   return {
     isReplicated,
-    hasPeers: async (inLog) => forceNewCluster !== true && (isDataMember || (await isReplicated(0, inLog))),
+    hasPeers: async (inLog) => forceNewCluster !== true && (isOutsideCore || (await isReplicated(0, inLog))),
     async findSnapshot(group, first, last) {
       const snapshots = await openSnapshots(group)
       for (const file of snapshots.list().toReversed()) {

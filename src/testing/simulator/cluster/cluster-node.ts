@@ -43,7 +43,7 @@ export interface Membership {
   members: readonly ServerMember[]
   readonly isJoining: boolean
   /** True if it has no replica of group 0, and serves only Redis clients. */
-  readonly isDataMember: boolean
+  readonly isOutsideCore: boolean
   port: number
   /** Stands for the data directory, as in `ServerSetup`. */
   data: object
@@ -60,7 +60,7 @@ export interface Membership {
 export function newMembership(options: Pick<Membership, 'memberId' | 'members' | 'isJoining'>): Membership {
   return {
     ...options,
-    isDataMember: false,
+    isOutsideCore: false,
     port: peerPort,
     data: {},
     wipe: 'none',
@@ -85,5 +85,5 @@ export function runsOtherCluster({ membership }: ClusterNode): boolean {
 
 /** Whether this node has a replica of the cluster's group 0. */
 export function isInCore(node: ClusterNode): boolean {
-  return node.membership?.isDataMember !== true && !runsOtherCluster(node)
+  return node.membership?.isOutsideCore !== true && !runsOtherCluster(node)
 }

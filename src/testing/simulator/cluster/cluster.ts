@@ -145,7 +145,7 @@ export class SimulatedCluster {
       self: { name: node.name, host: node.name, port: membership.port },
       members: membership.members,
       isJoining: membership.isJoining,
-      isDataMember: membership.isDataMember,
+      isOutsideCore: membership.isOutsideCore,
       isForced: membership.isForced,
       dataDirectory: '/data',
       data: membership.data,
@@ -190,7 +190,7 @@ export class SimulatedCluster {
   /** Members of the core that must serve once the cluster is healed. */
   get healableNodes(): readonly ClusterNode[] {
     return this.nodes.filter(
-      (node) => !node.isLost && !node.isLeftOut && node.membership?.isDataMember === false,
+      (node) => !node.isLost && !node.isLeftOut && node.membership?.isOutsideCore === false,
     )
   }
 
@@ -202,18 +202,18 @@ export class SimulatedCluster {
   }
 
   get dataMembers(): readonly ClusterNode[] {
-    return this.nodes.filter(({ membership }) => membership?.isDataMember === true)
+    return this.nodes.filter(({ membership }) => membership?.isOutsideCore === true)
   }
 
   /** Starts a newly added member on this machine, with an empty disk. A server that ran here before is removed. */
-  join(node: ClusterNode, memberId: bigint, members: readonly ServerMember[], isDataMember = false): void {
+  join(node: ClusterNode, memberId: bigint, members: readonly ServerMember[], isOutsideCore = false): void {
     this.retire(node)
     node.machine.wipe()
     node.isDamaged = false
     node.isLost = false
     // A new member must understand the cluster version, which may be that of the newest build.
     node.version = Math.max(...this.nodes.map(({ version }) => version))
-    node.membership = { ...newMembership({ memberId, members, isJoining: true }), isDataMember }
+    node.membership = { ...newMembership({ memberId, members, isJoining: true }), isOutsideCore }
     this.start(node)
   }
 
@@ -265,10 +265,10 @@ export class SimulatedCluster {
     const others = members.filter((other) => other !== node)
     const areWhole = others.every(({ isDamaged, membership }) => !isDamaged && membership?.wipe === 'none')
     const arePresent = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
-    const coreCount = members.filter(({ membership }) => membership?.isDataMember !== true).length
+    const coreCount = members.filter(({ membership }) => membership?.isOutsideCore !== true).length
     const areFilesSpared = coreCount < 3 || (this.shared !== undefined && !this.options.consistentRedis)
     // The operator replaces only members of group 0.
-    if (node.membership?.isDataMember === true) return false
+    if (node.membership?.isOutsideCore === true) return false
     if (this.oldCopies.size > 0 && !this.canElectWithout([node])) return false
     return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
   }
@@ -369,7 +369,7 @@ export class SimulatedCluster {
     const version = 1 + Math.max(...this.nodes.map((node) => node.version))
     // The cluster version can rise without a member that has not published itself, whose old build would then stop.
     for (const node of this.nodes) {
-      if (node.membership?.isPublished !== false || node.membership.isDataMember) continue
+      if (node.membership?.isPublished !== false || node.membership.isOutsideCore) continue
       node.version = version
       this.kill(node)
       this.restart(node)

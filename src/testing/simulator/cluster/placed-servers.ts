@@ -31,7 +31,7 @@ export class PlacedServers {
     const group = wired?.broker.topic(topicName)?.partitions[partition]
     if (wired === undefined || group === undefined) return node.membership !== undefined
     return (
-      wired.cluster.placements.get(group)?.voters.includes(wired.node.group.nodeId) ?? !wired.isDataMember
+      wired.cluster.placements.get(group)?.voters.includes(wired.node.group.nodeId) ?? !wired.isOutsideCore
     )
   }
 

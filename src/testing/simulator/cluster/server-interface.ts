@@ -46,7 +46,7 @@ export interface ServerSetup {
   readonly members: readonly ServerMember[]
   readonly isJoining: boolean
   /** It joins `members` without a replica of group 0. Only for servers that implement `unary`. Default: false. */
-  readonly isDataMember?: boolean
+  readonly isOutsideCore?: boolean
   /** Force a new cluster with this server as its only member. */
   readonly isForced: boolean
   readonly dataDirectory: string

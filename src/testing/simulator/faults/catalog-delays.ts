@@ -68,14 +68,14 @@ export class CatalogDelays {
       const running = this.#cluster.nodes.flatMap((node) => this.#servers.at(node) ?? [])
       for (const wired of running) this.#prepare(wired)
       const candidates = running.filter(
-        ({ isDataMember, node }) => isDataMember || !node.group.isSettledLeader,
+        ({ isOutsideCore, node }) => isOutsideCore || !node.group.isSettledLeader,
       )
       if (candidates.length === 0) continue
-      const { isDataMember, node } = this.#random.pick(candidates)
+      const { isOutsideCore, node } = this.#random.pick(candidates)
       const { nodeId } = node.group
       const delayMs = delayMsMax * this.#random.unit()
       this.#heldUntil.set(nodeId, Math.min(scheduler.now + delayMs, options.chaosMs))
-      this.#cluster.mark(isDataMember ? 'catalog delayed' : 'catalog delayed at a voter')
+      this.#cluster.mark(isOutsideCore ? 'catalog delayed' : 'catalog delayed at a voter')
       scheduler.after(delayMs * this.#random.unit(), () => this.#handOverTo(nodeId))
     }
   }

@@ -52,7 +52,7 @@ export class GuestClients {
 
   protocolsAt(node: ClusterNode): readonly Protocol[] {
     const { topics, shared, brokers } = this.#cluster
-    const hasRoles = node.membership?.isDataMember === false || brokers.includes(node)
+    const hasRoles = node.membership?.isOutsideCore === false || brokers.includes(node)
     return [
       ...(hasRoles ? (['etcd'] as const) : []),
       ...(hasRoles && topics !== undefined ? (['kafka'] as const) : []),

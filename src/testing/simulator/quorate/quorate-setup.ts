@@ -29,7 +29,7 @@ const tightWatchLimits = { tailBytesMax: 2_048, pendingRevisionsMax: 4, watchers
 const tightRangeCacheLimits = { bytesMax: 16_384, chunkWork: 18, rangeWorkMin: 0 }
 
 export function configOf(setup: ServerSetup): NodeConfig {
-  const { name, self, members, tuning, shared, isDataMember = false } = setup
+  const { name, self, members, tuning, shared, isOutsideCore = false } = setup
   const { host } = self
   return {
     name,
@@ -38,16 +38,16 @@ export function configOf(setup: ServerSetup): NodeConfig {
     advertisedClientUrls: [],
     peerAddresses: [{ host, port: self.port }],
     peerUrls: [urlOf(self)],
-    initialCluster: (isDataMember ? [self] : members).map((one) => ({
+    initialCluster: (isOutsideCore ? [self] : members).map((one) => ({
       name: one.name,
       peerUrls: [urlOf(one)],
     })),
     initialToken: 'simulation',
-    initialState: setup.isJoining && !isDataMember ? 'existing' : 'new',
+    initialState: setup.isJoining && !isOutsideCore ? 'existing' : 'new',
     forceNewCluster: setup.isForced,
-    joinAddresses: isDataMember ? members : [],
+    joinAddresses: isOutsideCore ? members : [],
     ...(setup.placed !== undefined && {
-      roles: isDataMember ? (['kafka', 'redis'] as const) : undefined,
+      roles: isOutsideCore ? (['kafka', 'redis'] as const) : undefined,
       placement: { repairAfterMs: 10_000, moveRate: 100_000 },
     }),
     dialAddresses: new Map(),
