@@ -9,6 +9,6 @@
  */
 export { diffLines } from './diff.ts'
 export { type Difference, textDifference } from './difference.ts'
-export { isJsonText, JsonError } from './json-scanner.ts'
+export { isJsonText, JsonError, type JsonKind, JsonScanner, type JsonVisitor } from './json-scanner.ts'
 export { compactJson, indentJson } from './json-text.ts'
 export { type JsonValue, readJson } from './json-values.ts'

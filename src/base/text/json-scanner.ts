@@ -21,23 +21,22 @@ export class JsonError extends ErrorWithoutStack {
 }
 
 const number = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y
-/** Matches the characters of a string that are no quote, backslash or control character. */
-const plainCharacters = /[ !#-[\]-\uffff]*/y
-const validEscape = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y
+/** Matches valid contents of a string. The count is limited, because each repetition takes room on the engine's stack. */
+const validContents = /(?:[ !#-[\]-\uffff]+|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})){1,1024}/y
 const anyEscape = /\\(?:u[^"]{0,4}|.)/sy
 
 const ignoreAll: JsonVisitor = { scalar: () => undefined, open: () => undefined, close: () => undefined }
 
 /** Shows the visitor the first value in `text`, if there is one. The rest is not read. Throws a JsonError. */
 export function scanJson(text: string, visitor: JsonVisitor): void {
-  const scanner = new Scanner(text, visitor)
+  const scanner = new JsonScanner(text, visitor)
   if (!scanner.isAtEnd()) scanner.value()
 }
 
 /** Whether the bytes are exactly one JSON value, of any depth. They must be valid UTF-8. */
 export function isJsonText(bytes: Uint8Array): boolean {
   // Only strings may have characters beyond ASCII, and they may have all of them. So the bytes need no decoding.
-  const scanner = new Scanner(latin1FromBytes(bytes), ignoreAll)
+  const scanner = new JsonScanner(latin1FromBytes(bytes), ignoreAll)
   try {
     scanner.value()
     return scanner.isAtEnd()
@@ -48,7 +47,7 @@ export function isJsonText(bytes: Uint8Array): boolean {
 }
 
 /** Each method steps over the part of the grammar that it is named after, or throws a JsonError. */
-class Scanner {
+export class JsonScanner {
   readonly #text: string
   readonly #visitor: JsonVisitor
   #at = 0
@@ -65,22 +64,31 @@ class Scanner {
     return this.#peek() === undefined
   }
 
-  /** A loop and no recursion, because the depth has no limit. Each round begins where an item must follow. */
+  /** The offset of the next character. After an error, it is that of the wrong one. */
+  get position(): number {
+    return this.#at
+  }
+
+  /** A loop and no recursion, because the depth has no limit. */
   value(): void {
-    do {
-      if (this.#isInObject()) this.#name()
-      const first = this.#peek()
-      if (first === '{' || first === '[') {
-        this.#open(first === '{')
-        if (!this.#isAtCloser()) continue
-      } else this.#scalar(first)
-      while (this.#depth > 0 && this.#isAtCloser()) {
-        this.#depth--
-        this.#visitor.close(++this.#at)
-      }
-      if (this.#depth > 0)
-        this.#mark(',', this.#isInObject() ? 'after object key:value pair' : 'after array element')
-    } while (this.#depth > 0)
+    while (this.item());
+  }
+
+  /** Steps over one scalar or opening bracket, with its name and the brackets that close after it. Returns whether more follows. */
+  item(): boolean {
+    if (this.#isInObject()) this.#name()
+    const first = this.#peek()
+    if (first === '{' || first === '[') {
+      this.#open(first === '{')
+      if (!this.#isAtCloser()) return true
+    } else this.#scalar(first)
+    while (this.#depth > 0 && this.#isAtCloser()) {
+      this.#depth--
+      this.#visitor.close(++this.#at)
+    }
+    if (this.#depth === 0) return false
+    this.#mark(',', this.#isInObject() ? 'after object key:value pair' : 'after array element')
+    return true
   }
 
   #open(isObject: boolean): void {
@@ -109,17 +117,17 @@ class Scanner {
 
   #string(): void {
     const start = this.#at++
-    for (this.#skip(plainCharacters); this.#text[this.#at] !== '"'; this.#skip(plainCharacters))
-      this.#escape()
+    while (this.#text[this.#at] !== '"') if (!this.#skip(validContents)) throw this.#errorInString()
     this.#visitor.scalar('string', start, ++this.#at)
   }
 
-  #escape(): void {
-    const start = this.#at
-    if (this.#text[start] !== '\\') throw this.#unexpected('in string literal')
-    if (this.#skip(validEscape)) return
-    if (!this.#skip(anyEscape)) throw new JsonError('unexpected EOF')
-    throw new JsonError(`invalid escape sequence \`${this.#text.slice(start, this.#at)}\` in string`)
+  #errorInString(): JsonError {
+    if (this.#text[this.#at] !== '\\') return this.#unexpected('in string literal')
+    anyEscape.lastIndex = this.#at
+    const found = anyEscape.exec(this.#text)
+    return new JsonError(
+      found === null ? 'unexpected EOF' : `invalid escape sequence \`${found[0]}\` in string`,
+    )
   }
 
   #word(word: string, kind: JsonKind): void {
