@@ -29,6 +29,7 @@ const adders = {
   sortedSet: 'ZADD',
   hash: 'HSET',
   stream: '',
+  json: '',
 } as const
 
 /** The second pass over a file. It writes each key with ordinary commands, a large one in pieces. */
@@ -96,6 +97,9 @@ export class FileCopy implements Visitor {
           part.value,
           ...(Number.isFinite(expiresAt) ? ['PXAT', this.#time(expiresAt, 'key')] : []),
         ])
+        break
+      case 'document':
+        this.#send(['JSON.SET', key, '$', part.value])
         break
       case 'element':
       case 'member':

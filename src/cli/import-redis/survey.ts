@@ -45,6 +45,8 @@ export class Survey implements Visitor {
         this.#requireSize(item.key.length)
         if (this.#isAlwaysWritable && (item.type === 'list' || item.type === 'stream'))
           this.#noteList(item.type)
+        if (this.#isAlwaysWritable && item.type === 'json')
+          throw refusal(`the always-writable database 0 takes no JSON document: ${remedy}`)
         break
       case 'field':
         if (this.#isAlwaysWritable && Number.isFinite(item.expiresAt))
@@ -52,6 +54,7 @@ export class Survey implements Visitor {
         this.#requireSize(Math.max(item.field.length, item.value.length))
         break
       case 'string':
+      case 'document':
       case 'element':
       case 'member':
         this.#requireSize(item.value.length)

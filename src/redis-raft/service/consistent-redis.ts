@@ -25,7 +25,7 @@ interface ConsistentRedisOptions
     Pick<PlacementServices, 'replicas' | 'calls'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  readonly nodes: Pick<NodeTable, 'all' | 'list' | 'listMembers'>
+  readonly nodes: Pick<NodeTable, 'all' | 'list' | 'listMembers' | 'clusterVersion'>
   readonly rpc: NodeRpc
   /** True if this node has no replica of group 0. */
   readonly isOutsideCore: boolean

@@ -41,7 +41,7 @@ import type { Roll, RollCallsOptions } from './roll-calls.ts'
 export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'startGroup' | 'unreachableMs'>
-  readonly nodes: Pick<NodeTable, 'list' | 'listMembers'>
+  readonly nodes: Pick<NodeTable, 'list' | 'listMembers' | 'clusterVersion'>
   readonly catalog: Pick<Catalog, 'get' | 'update'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
@@ -73,6 +73,8 @@ const partBytesDefault = 1024 * 1024
 const snapshotCount = 16
 /** A snapshot visits every key, so each of its bytes costs more than one of the log. */
 const snapshotLogShare = 4
+/** The cluster version from which all nodes can apply the effects of JSON documents. */
+const documentsClusterVersion = 7
 const tickMs = 100
 const stallTicks = 25
 const catchUpMsMax = 3_000
@@ -166,6 +168,7 @@ export class RedisGroup implements Routes {
     this.#replica ??= new Replica({
       ...this.#options,
       changed: (database, key) => this.#leading?.leadership.engine.changed(database, key),
+      allowsDocuments: () => this.#options.nodes.clusterVersion >= documentsClusterVersion,
       usedAsFollower: (database, key) => this.reports.used(database, key),
     })
     return this.#replica

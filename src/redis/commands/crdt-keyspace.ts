@@ -25,6 +25,7 @@ import {
   write,
 } from '../crdt/index.ts'
 import {
+  type CommonTypeName,
   type HashOrder,
   isEntryField,
   noEntries,
@@ -43,7 +44,6 @@ import { Journal } from './journal.ts'
 import { KeyUses } from './key-uses.ts'
 import type {
   FieldParts,
-  FieldsName,
   KeyCounts,
   KeySample,
   Keyspace,
@@ -55,6 +55,9 @@ import type {
 } from './keyspace.ts'
 import { showElementTexts, showFieldTexts, showScoredTexts, showTextOrNothing } from './shown-items.ts'
 import { Watches } from './watches.ts'
+
+/** The collections of this database. No key has another type, so no command asks for one. */
+type CollectionName = Exclude<CommonTypeName, 'string'>
 
 /** The node that runs the commands. */
 export interface KeyspaceOwner {
@@ -430,26 +433,26 @@ export class CrdtKeyspace implements Keyspace {
     this.#set(key, 'stream', field, value)
   }
 
-  has(key: string, part: FieldsName, field: string): boolean {
+  has(key: string, part: CollectionName, field: string): boolean {
     return hasValue(this.#register(key, part, field))
   }
 
-  count(key: string, part: FieldsName): number {
+  count(key: string, part: CollectionName): number {
     return this.#live(key)?.count(part) ?? 0
   }
 
-  *fields(key: string, part: FieldsName): Iterable<string> {
+  *fields(key: string, part: CollectionName): Iterable<string> {
     for (const [field, register] of this.#live(key)?.registers(part) ?? []) {
       if (hasValue(register)) yield field
     }
   }
 
-  *byHash(key: string, part: FieldsName): Steps<HashOrder> {
+  *byHash(key: string, part: CollectionName): Steps<HashOrder> {
     const crdtKey = this.#live(key)
     return crdtKey === undefined ? orderByHash([]) : yield* crdtKey.byHash(part)
   }
 
-  removeField(key: string, part: FieldsName, field: string): boolean {
+  removeField(key: string, part: CollectionName, field: string): boolean {
     const crdtKey = this.#live(key)
     const register = this.#register(key, part, field)
     if (crdtKey === undefined || !hasValue(register)) return false
@@ -538,7 +541,12 @@ export class CrdtKeyspace implements Keyspace {
     }
   }
 
-  #set<P extends FieldsName>(key: string, part: P, field: string, value: string | number | true): boolean {
+  #set<P extends CollectionName>(
+    key: string,
+    part: P,
+    field: string,
+    value: string | number | true,
+  ): boolean {
     this.#writable(key)
     const register: Register<unknown> = this.#register(key, part, field)
     const isNew = !hasValue(register)

@@ -4,6 +4,7 @@ import { dumpValue, openPayload, type Part, type Payload, readPayload } from '..
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { restoresKey } from './event-rules.ts'
 import { TooLargeError, tooMuchWritten } from './journal.ts'
+import { json, noDocuments } from './json-commands.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
@@ -69,18 +70,23 @@ function* restore(
   if (ttlMs < 0) return { error: 'ERR Invalid TTL value, must be >= 0' }
   const payload = yield* openPayload(text)
   if (payload === undefined) return { error: 'ERR DUMP payload version or checksum are wrong' }
-  const refusal = yield* refusalOf(keyspace, key, payload)
+  const texts: string[] = []
+  const refusal = yield* refusalOf(keyspace, key, payload, texts)
   if (refusal !== undefined) return refusal
+  const { documents } = keyspace
+  const document =
+    documents && texts[0] !== undefined ? yield* json().prepareDocument(documents, key, texts[0]) : undefined
+  if (document !== undefined && 'error' in document) return document
   yield* keyspace.remove(key)
   const fromMs = options.isAbsolute ? 0 : keyspace.nowMs + gainWithin(keyspace, ttlMs)
   const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : fromMs + ttlMs
   if (expiresAt <= keyspace.nowMs) return ok
   // Groups and deduplication are added afterwards, because they need steps of their own.
-  const later: Steps<void>[] = []
+  const later: Steps<void>[] = document === undefined ? [] : [document.write()]
   yield* readPayload(payload, stringSizeMax, (part) => {
     if (part.kind === 'group') later.push(addGroup(keyspace, key, part))
     else if (part.kind === 'deduplication') later.push(addDeduplication(keyspace, key, part))
-    else addPart(keyspace, key, part)
+    else if (part.kind !== 'document') addPart(keyspace, key, part)
   })
   for (const steps of later) yield* steps
   // The key does not exist if all fields of a hash have expired.
@@ -112,9 +118,14 @@ function readOptions(args: readonly string[]): RestoreOptions | Refusal {
 
 /**
  * Returns the error if the payload cannot become this key. A short, compressed payload can expand to much data, so the check
- * stops at the limit of a transaction.
+ * stops at the limit of a transaction. The text of a document is added to `texts`, and needs a check of its own.
  */
-function* refusalOf(keyspace: Keyspace, key: string, payload: Payload): Steps<Refusal | undefined> {
+function* refusalOf(
+  keyspace: Keyspace,
+  key: string,
+  payload: Payload,
+  texts: string[],
+): Steps<Refusal | undefined> {
   const names = new StringSet()
   let refusal: Refusal | undefined
   let [count, bytes] = [0, 0]
@@ -130,6 +141,7 @@ function* refusalOf(keyspace: Keyspace, key: string, payload: Payload): Steps<Re
               : undefined
       if (name !== undefined && names.has(name)) refusal = badFormat
       if (name !== undefined) names.add(name)
+      if (part.kind === 'document') texts.push(part.value)
       const size = sizeOf(part)
       refusal ??= refusalOfPart(keyspace, part, size.longest)
       count += size.count
@@ -147,6 +159,7 @@ function* refusalOf(keyspace: Keyspace, key: string, payload: Payload): Steps<Re
 }
 
 function refusalOfPart(keyspace: Keyspace, part: Part, longest: number): Refusal | undefined {
+  if (part.kind === 'document' && keyspace.documents === undefined) return noDocuments
   if (longest > keyspace.stringSizeMax)
     return { error: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)' }
   if (part.kind === 'element' && !keyspace.isOnlyWriter) return errors.noLists

@@ -5,9 +5,9 @@ import { type Args, hasOption } from './facts.ts'
 
 /**
  * The letter of a class in the setting `notify-keyspace-events`: generic, string, list, set, hash, sorted set, expired, evicted,
- * stream, key miss, new key, overwritten key and changed type.
+ * stream, module, key miss, new key, overwritten key and changed type.
  */
-export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'm' | 'n' | 'o' | 'c'
+export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'd' | 'm' | 'n' | 'o' | 'c'
 
 export interface KeyEvent {
   readonly class: EventClass

@@ -52,6 +52,7 @@ export type Group =
   | 'sortedset'
   | 'geo'
   | 'stream'
+  | 'json'
   | 'pubsub'
   | 'connection'
   | 'transaction'

@@ -14,14 +14,14 @@
  * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
  * `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `words`,
  * `long-double`, `glob`, `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with
- * `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that
+ * `stream`, and geographic ones with `geohash`. `json-commands` has only records. Redis lacks those of `version-commands` and `peek-command`. The commands that
  * `redis/server` runs: `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
  *
  * Source: the command reference of Redis.
  */
 
 export type { BlockingOperation } from './blocking-pops.ts'
-export { type Command, databaseCount, isMergeRefusal, type LockStep } from './command.ts'
+export { type Command, databaseCount, errors, isMergeRefusal, type LockStep } from './command.ts'
 export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
 export type { EventClass, KeyEvent } from './event-rules.ts'
 export { execute, requestProblem, start } from './execute.ts'
@@ -43,7 +43,7 @@ export type {
   Side,
   Versions,
 } from './keyspace.ts'
-export { shownBytesMax } from './keyspace.ts'
+export { fitsName, shownBytesMax } from './keyspace.ts'
 export { whyLeftOut } from './left-out.ts'
 export { copyKey } from './move-commands.ts'
 export { parseIndex } from './numbers.ts'

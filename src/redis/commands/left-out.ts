@@ -29,9 +29,8 @@ const rows: readonly (readonly [names: string, reason: string])[] = [
 const reasons: ReadonlyMap<string, string> = new Map(
   rows.flatMap(([names, reason]) => names.split(' ').map((name) => [name, reason])),
 )
-const modulePrefix = /^(JSON|_?FT|BF|CF|CMS|TOPK|TDIGEST|TS)\./
-const noModules =
-  'Quorate leaves out the modules of Redis, such as JSON, search, time series and Bloom filters'
+const modulePrefix = /^(_?FT|BF|CF|CMS|TOPK|TDIGEST|TS)\./
+const noModules = 'Quorate leaves out the modules of Redis, such as search, time series and Bloom filters'
 /** No name in this file is longer. */
 const nameSizeMax = 32
 

@@ -169,9 +169,12 @@ export function* copyKey(
   } else if (type === 'list') {
     yield* eachInSteps(source.elements(from), (value) => target.pushElement(to, 'RIGHT', value))
   } else if (type !== undefined) {
+    if (type === 'json') target.documents?.create(to)
     yield* eachInSteps(source.fields(from, type), (field) => {
       if (type === 'set') target.addMember(to, field)
       else if (type === 'stream') target.setStreamValue(to, field, source.streamValue(from, field) ?? '')
+      else if (type === 'json')
+        target.documents?.setPart(to, field, source.documents?.partsOf(from)?.get(field))
       else if (type === 'sortedSet') target.setScore(to, field, source.score(from, field) ?? 0)
       else {
         target.setField(to, field, source.field(from, field) ?? '')

@@ -102,6 +102,8 @@ function encodingOf(keyspace: Keyspace, key: string): string {
       return fitsListNode(keyspace.elements(key)) ? 'listpack' : 'quicklist'
     case 'stream':
       return 'stream'
+    case 'json':
+      return 'raw'
   }
   if (keyspace.stringSize(key) > embeddedSizeMax) return 'raw'
   return parseInteger(keyspace.string(key) ?? '') === undefined ? 'embstr' : 'int'

@@ -6,10 +6,12 @@
 //   PEEK key cursor   the same, then: next cursor, rows, consumer groups as in XINFO GROUPS
 //
 // Cursor 0 is the start and the end. A row is a list of cells, and a cell is `[size, beginning]`.
-import type { Steps } from '../../base/util/index.ts'
+import { present, type Steps } from '../../base/util/index.ts'
 import { formatDouble, type Reply } from '../codec/index.ts'
+import type { StoredParts } from '../json/index.ts'
 import type { TypeName } from '../structures/index.ts'
 import { type Command, errors, typeNames } from './command.ts'
+import { json } from './json-commands.ts'
 import type { Keyspace } from './keyspace.ts'
 import { fieldsFrom } from './scan-commands.ts'
 import { unpack } from './stream.ts'
@@ -58,12 +60,17 @@ function* peek(keyspace: Keyspace, [key = '', cursor, ...rest]: readonly string[
 }
 
 function lengthOf(keyspace: Keyspace, key: string, type: Exclude<TypeName, 'string'>): number {
+  if (type === 'json') return json().outlineLengthOf(partsOf(keyspace, key))
   return type === 'stream' ? keyspace.entries(key).count : keyspace.count(key, type)
+}
+
+function partsOf({ documents }: Keyspace, key: string): StoredParts {
+  return present(documents?.partsOf(key), 'a document has parts')
 }
 
 /**
  * Returns the page at a cursor: a byte offset in a string,
- * an index in a list or sorted set, a hash as in HSCAN, or an entry's id.
+ * an index in a list, sorted set or document, a hash as in HSCAN, or an entry's id.
  */
 function* pageOf(keyspace: Keyspace, key: string, type: TypeName, cursor: string): Steps<Page | undefined> {
   if (type === 'stream') return entriesBefore(keyspace, key, cursor)
@@ -75,11 +82,12 @@ function* pageOf(keyspace: Keyspace, key: string, type: TypeName, cursor: string
       type === 'set' ? [field] : [field, keyspace.field(key, field) ?? '']
     return { next, rows: fields.map(rowOf) }
   }
-  const length = type === 'string' ? keyspace.stringSize(key) : keyspace.count(key, type)
+  const length = type === 'string' ? keyspace.stringSize(key) : lengthOf(keyspace, key, type)
   const start = Math.min(first, length)
   const end = Math.min(start + (type === 'string' ? pageBytesMax : rowCountMax), length)
   const next = end < length ? `${end}` : '0'
   if (type === 'string') return { next, rows: [[keyspace.stringRange(key, start, end)]] }
+  if (type === 'json') return { next, rows: yield* json().outlineOf(partsOf(keyspace, key), start, end) }
   if (type === 'list') {
     const elements = keyspace.elements(key).slice(start, end)
     return { next, rows: elements.map((element, at) => [`${start + at}`, element]) }

@@ -1,6 +1,13 @@
 /** Converts between the keys of a keyspace and the values of `redis/rdb`. */
 
-import { eachInSteps, filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
+import {
+  eachInSteps,
+  filterInSteps,
+  mapInSteps,
+  present,
+  type Steps,
+  sortInSteps,
+} from '../../base/util/index.ts'
 import type { Deduplication, Group, Part, StreamValue, Value } from '../rdb/index.ts'
 import {
   consumerField,
@@ -12,6 +19,7 @@ import {
   type StreamEntry,
 } from '../structures/index.ts'
 import { inRedisEncoding } from './hyperloglog-encoding.ts'
+import { json } from './json-commands.ts'
 import type { Keyspace } from './keyspace.ts'
 import { itemsOf } from './pages.ts'
 import { pack, saveState, stateOf, unpack } from './stream.ts'
@@ -50,6 +58,11 @@ export function* copyValue(keyspace: Keyspace, key: string): Steps<Value | undef
     }
     case 'stream':
       return yield* copyStream(keyspace, key)
+    case 'json':
+      return {
+        type,
+        value: yield* json().documentText(present(keyspace.documents?.partsOf(key), 'a document has parts')),
+      }
   }
 }
 
@@ -85,7 +98,11 @@ function* unpacked(entries: readonly StreamEntry[]): StreamValue['items'] {
 }
 
 /** Adds a part to the key. A field that has expired is left out. */
-export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Group | Deduplication>): void {
+export function addPart(
+  keyspace: Keyspace,
+  key: string,
+  part: Exclude<Part, Group | Deduplication | { kind: 'document' }>,
+): void {
   switch (part.kind) {
     case 'string':
       keyspace.setString(key, part.value)

@@ -41,7 +41,7 @@ function* scanKeys(keyspace: Keyspace, [cursor = '', ...args]: readonly string[]
   const { glob, type } = options
   const isWanted = (key: string): boolean =>
     glob?.matches(key) !== false &&
-    (type === undefined || typeNames[keyspace.peekType(key) ?? 'string'] === type)
+    (type === undefined || typeNames[keyspace.peekType(key) ?? 'string'].toLowerCase() === type)
   const found = new ReplyList()
   let slot = Number(cursor)
   let work = 0

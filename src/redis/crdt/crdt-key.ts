@@ -1,6 +1,7 @@
 import { eachInSteps, type Steps, StringMap } from '../../base/util/index.ts'
 import { LoneValue, type Timestamp } from '../clocks/index.ts'
 import {
+  type CommonTypeName,
   type Hashed,
   type HashOrder,
   hashed,
@@ -12,7 +13,6 @@ import {
   type StreamEntries,
   type StreamGroup,
   type StreamProducers,
-  type TypeName,
 } from '../structures/index.ts'
 import { HashRegisters } from './hash-registers.ts'
 import { type Elements, ListRegisters, orderElements } from './list-registers.ts'
@@ -148,26 +148,26 @@ export class CrdtKey {
   }
 
   /** The type that clients see: of those that have a value, the one that was written last. */
-  get type(): TypeName | undefined {
-    let type: TypeName | undefined =
+  get type(): CommonTypeName | undefined {
+    let type: CommonTypeName | undefined =
       this.#string !== undefined && hasValue(this.#string) ? 'string' : undefined
     if (this.#parts === undefined) return type
     for (const [name, part] of this.#parts) {
-      if (part.liveCount > 0 && (type === undefined || this.isLater(name as TypeName, type)))
-        type = name as TypeName
+      if (part.liveCount > 0 && (type === undefined || this.isLater(name as CommonTypeName, type)))
+        type = name as CommonTypeName
     }
     return type
   }
 
   /** Whether the type `one` was written after `other`. Tombstones must not count: replicas collect them at different times. */
-  private isLater(one: TypeName, other: TypeName): boolean {
+  private isLater(one: CommonTypeName, other: CommonTypeName): boolean {
     const difference = this.lastWrite(one) - this.lastWrite(other)
     // Two nodes can write with the same timestamp. The type names break the tie, because the order of the parts differs between
     // replicas.
     return difference > 0 || (difference === 0 && one < other)
   }
 
-  private lastWrite(type: TypeName): Timestamp {
+  private lastWrite(type: CommonTypeName): Timestamp {
     if (type === 'string') return lastWrite(this.register('string', ''))
     const part = this.#parts?.get(type)
     if (part === undefined) return 0

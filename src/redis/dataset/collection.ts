@@ -30,6 +30,7 @@ const layouts: Readonly<Record<FieldsName, Layout>> = {
   sortedSet: { create: (owner) => new Scores(owner), emptyBytes: 290 },
   list: { create: (owner) => new List(owner), emptyBytes: 160 },
   stream: { create: (owner) => new Stream(owner), emptyBytes: 360 },
+  json: { create: (owner) => new Fields(owner, 'text'), emptyBytes: 190 },
 }
 
 const summer = new TextSummer()

@@ -60,6 +60,7 @@ export const layouts: readonly Layout[] = [
   { kind: 'list', field: 'number', value: 'text', isValueOptional: true },
   { kind: 'stream', field: 'text', value: 'text', isValueOptional: true },
   { kind: 'rename', field: 'number', value: 'text' },
+  { kind: 'json', field: 'text', value: 'text', isValueOptional: true },
 ]
 const codes: ReadonlyMap<EffectKind, number> = new Map(layouts.map(({ kind }, code) => [kind, code]))
 

@@ -89,7 +89,7 @@ function putItems(first: number, type: SmallType, { page, valueFirst, valueEnd }
     if (type === 'list') at = putDouble(at, reader.number())
     const textsFirst = reader.at
     reader.skipText()
-    if (type === 'hash') reader.skipText()
+    if (type === 'hash' || type === 'json') reader.skipText()
     at = putRange(at, page, textsFirst, reader.at)
     if (type === 'set') at = putSize(run, at, 0)
     else if (type === 'sortedSet') at = putDouble(at, reader.number())

@@ -1,6 +1,6 @@
 import type { EventClass, KeyEvent } from '../commands/index.ts'
 
-/** The classes that `A` stands for, except `a`. Quorate has no events of `a` (arrays) or `d` (modules). */
+/** The classes that `A` stands for, except `a`. Quorate has no events of `a` (arrays). Those of `d` (modules) are about JSON. */
 const allClasses = 'g$lshzxetd'
 /** The letters that turn on the channels whose messages name the changed fields of a hash. */
 const fieldChannels = /[STIV]/
@@ -29,7 +29,7 @@ export class EventClasses {
   constructor(setting: string) {
     this.setting = setting
     this.#letters = /[KESTIV]/.test(setting) ? setting.replace('A', allClasses) : ''
-    this.concernCommands = /[g$lshztmnoc]/.test(this.#letters)
+    this.concernCommands = /[g$lshztdmnoc]/.test(this.#letters)
     this.needsFields = this.has('h') && fieldChannels.test(setting)
   }
 

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 
-export type ValueType = 'string' | 'list' | 'set' | 'sortedSet' | 'hash' | 'stream'
+export type ValueType = 'string' | 'list' | 'set' | 'sortedSet' | 'hash' | 'stream' | 'json'
 
 /**
  * A field of a hash. In this file, times are Unix milliseconds, Infinity is never, and stream ids look like `1700000000000-0`.
@@ -75,6 +75,8 @@ export const noDeduplication: Deduplication = {
 /** What the reader emits for a value. A stream has its entries, its state, its groups, and perhaps its deduplication. */
 export type Part =
   | { readonly kind: 'string' | 'element' | 'member'; readonly value: string }
+  /** The JSON text of a whole document. The reader does not check it. */
+  | { readonly kind: 'document'; readonly value: string }
   | { readonly kind: 'scored'; readonly member: string; readonly score: number }
   | ({ readonly kind: 'field' } & Field)
   | ({ readonly kind: 'entry' } & Entry)
@@ -98,6 +100,7 @@ export interface StreamValue extends Collection<'stream', Entry>, StreamState {
 /** A value as the writer takes it. The writer iterates over `items` once, and only as far as its output is consumed. */
 export type Value =
   | { readonly type: 'string'; readonly value: string }
+  | { readonly type: 'json'; readonly value: string }
   | Collection<'list' | 'set', string>
   | Collection<'sortedSet', readonly [member: string, score: number]>
   | (Collection<'hash', Field> & { readonly firstExpiry: number })

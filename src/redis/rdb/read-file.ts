@@ -16,7 +16,8 @@ import {
   versions,
 } from './format.ts'
 import type { Input } from './input.ts'
-import { encodingOf, readModuleName } from './read-value.ts'
+import { readModuleType, skipModuleData } from './modules.ts'
+import { encodingOf } from './read-value.ts'
 
 /** What the reader of a file emits. A key is followed by the parts of its value; old versions of Redis also wrote empty keys. */
 export type FileItem =
@@ -93,7 +94,7 @@ function* readOther(input: Input, code: number, emit: (item: FileItem) => void):
     case opcodes.library:
       return emit({ kind: 'library', code: yield* input.string() })
     case opcodes.moduleData:
-      emit({ kind: 'module', name: yield* readModuleName(input) })
+      emit({ kind: 'module', name: (yield* readModuleType(input)).name })
       return yield* skipModuleData(input)
     case opcodes.frequency:
       yield* input.byte()
@@ -111,15 +112,4 @@ function* readOther(input: Input, code: number, emit: (item: FileItem) => void):
 
 function* skipLengths(input: Input, count: number): Steps<void> {
   for (let i = 0; i < count; i++) yield* input.length()
-}
-
-/** Each item names its kind: 1 and 2 are integers, 3 is a float, 4 a double, 5 a string, and 0 the end. */
-function* skipModuleData(input: Input): Steps<void> {
-  for (let kind = yield* input.length(); kind !== 0; kind = yield* input.length()) {
-    if (kind <= 2) yield* input.length()
-    else if (kind <= 4) yield* input.raw(kind === 3 ? 4 : 8)
-    else if (kind === 5) yield* input.blob()
-    else throw damaged('the data of a module is malformed')
-    yield
-  }
 }

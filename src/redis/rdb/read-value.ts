@@ -1,6 +1,7 @@
 import { eachInSteps, latin1FromBytes, type Steps } from '../../base/util/index.ts'
 import { codes, damaged, type Emit, type Part, unsupported, type ValueType, versions } from './format.ts'
 import type { Input } from './input.ts'
+import { documentReaderFor, readModuleType } from './modules.ts'
 import {
   type Items,
   intsetItems,
@@ -23,7 +24,6 @@ interface Encoding {
 
 const never = Number.POSITIVE_INFINITY
 const [plainNode, packedNode] = [1, 2]
-const moduleNameCharacters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
 const element: ToPart = (value) => ({ kind: 'element', value })
 const member: ToPart = (value) => ({ kind: 'member', value })
@@ -67,19 +67,10 @@ const valkeyEncodings: Readonly<Record<number, Encoding>> = {
 /** How to read the value that follows in `input`. `version` is that of its file or payload. */
 export function* encodingOf(input: Input, code: number, version: number): Steps<Encoding> {
   if (code === codes.module || code === codes.earlyModule)
-    throw unsupported(`its value belongs to the module type ${yield* readModuleName(input)}`)
+    return { type: 'json', read: documentReaderFor(code, yield* readModuleType(input)) }
   const encoding = (version === versions.valkey9 && code > codes.stream3 ? valkeyEncodings : encodings)[code]
   if (encoding === undefined) throw unsupported(`its value has the unknown type ${code}`)
   return encoding
-}
-
-/** The id of a module type has nine characters of six bits, then a version of ten bits. */
-export function* readModuleName(input: Input): Steps<string> {
-  const id = yield* input.bigLength()
-  return Array.from(
-    { length: 9 },
-    (_, i) => moduleNameCharacters[Number((id >> BigInt(58 - 6 * i)) & 63n)],
-  ).join('')
 }
 
 function plain(kind: 'string' | 'element' | 'member'): Read {

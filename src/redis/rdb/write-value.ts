@@ -1,9 +1,11 @@
 import { codes, type Value, versions } from './format.ts'
+import { writeDocument } from './modules.ts'
 import { writeDouble, writeLength, writeString, writeTime } from './output.ts'
 import { needsVersion5, writeStream } from './write-stream.ts'
 
 /** Returns the type byte of a value. Only plain encodings are written: Redis chooses a compact one itself when it loads. */
 export function codeOf(value: Value): number {
+  if (value.type === 'json') return codes.module
   if (value.type === 'stream') return needsVersion5(value) ? codes.stream5 : codes.stream3
   return value.type === 'hash' && Number.isFinite(value.firstExpiry) ? codes.hashWithTtls : codes[value.type]
 }
@@ -23,6 +25,9 @@ export function* writeValue(value: Value): Iterable<string> {
   switch (value.type) {
     case 'string':
       yield writeString(value.value)
+      return
+    case 'json':
+      yield writeDocument(value.value)
       return
     case 'list':
     case 'set':

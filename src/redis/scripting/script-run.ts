@@ -1,6 +1,6 @@
-import { isSteps, present, type Steps } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
-import { isWriteRequest } from '../commands/index.ts'
+import { afterSteps, isSteps, present, type Steps } from '../../base/util/index.ts'
+import { isList, isLong, type Reply } from '../codec/index.ts'
+import { findCommand, isWriteRequest } from '../commands/index.ts'
 import { aborted, costs, type Meter } from '../lua/index.ts'
 import { assertRepeated, History } from './history.ts'
 import type { JsonSettings } from './json-library.ts'
@@ -179,7 +179,12 @@ export class ScriptRun {
     this.#spend(commandSteps + steps + Math.ceil(bytes * costs.copiedByte), isWrite)
     if (++this.#commandCount % commandsPerCheck === 0) this.#options.meter.checkNow()
     this.#hasWritten ||= isWrite
-    return this.caller.call(args)
+    const work = this.caller.call(args)
+    const mayDiffer = this.version === 2 && (isLong(work) || isList(work))
+    const inResp2 = mayDiffer ? findCommand(args[0] ?? '')?.inResp2 : undefined
+    return inResp2 === undefined
+      ? work
+      : afterSteps<Reply, Reply>(work, (reply) => (isList(reply) ? inResp2(reply, args) : reply))
   }
 
   #spend(steps: number, isWrite: boolean): void {

@@ -44,4 +44,4 @@ export {
   productionField,
   StreamProducers,
 } from './stream-producers.ts'
-export { parseDigits, parseInteger, parseSmallInteger, type TypeName } from './values.ts'
+export { type CommonTypeName, parseDigits, parseInteger, parseSmallInteger, type TypeName } from './values.ts'

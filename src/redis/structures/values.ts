@@ -1,4 +1,6 @@
-export type TypeName = 'string' | 'set' | 'hash' | 'sortedSet' | 'list' | 'stream'
+/** The types that both kinds of database have. */
+export type CommonTypeName = 'string' | 'set' | 'hash' | 'sortedSet' | 'list' | 'stream'
+export type TypeName = CommonTypeName | 'json'
 
 /** Numbers with this many digits are exact, and so is the sum of two. */
 const exactDigitCountMax = 15

@@ -45,7 +45,7 @@ export interface RedisKey {
 export interface RedisValue extends RedisKey {
   /**
    * The cells of a row by type. string: bytes. hash: field, value. list: index, element. set: member. zset: member, score.
-   * stream, the newest first: id, number of fields, and the first fields with their values.
+   * stream, the newest first: id, number of fields, and the first fields with their values. ReJSON-RL: path, JSON text.
    */
   readonly rows: readonly (readonly RedisCell[])[]
   /** Where the next page begins. Absent on the last one. */

@@ -1,9 +1,15 @@
 // Records the commands that run on this node: for INFO, SLOWLOG, LATENCY, MONITOR and ACL LOG.
 
-import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../../base/util/index.ts'
+import {
+  afterSteps,
+  bytesFromLatin1,
+  isSteps,
+  latin1FromBytes,
+  type Steps,
+} from '../../../base/util/index.ts'
 import { type CommandStatistics, flagsOf, isAdministrative } from '../../admin-rules/index.ts'
 import type { NewDenial } from '../../admin-state/index.ts'
-import { isLong, joinedWithNext, ok, type Reply, type ReplySink } from '../../codec/index.ts'
+import { isList, isLong, joinedWithNext, ok, type Reply, type ReplySink } from '../../codec/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
 import { isError, isReady, type Replies, type Request, type Work } from '../requests/index.ts'
 import { type Call, sampledSlowMsMin } from './call.ts'
@@ -49,7 +55,7 @@ export function runOnData(
   if (statistics === undefined || statistics.calls % callsPerTiming === 0)
     return runObserved(call, request, context, out)
   const work = call.start(request, out)
-  if (!isPlain(work)) return counted(call.client, request, untimed, work)
+  if (!isPlain(work)) return counted(call.client, request, untimed, inVersion(call, request, context, work))
   statistics.add(call.tracksLatency)
   return work
 }
@@ -61,7 +67,19 @@ function runObserved(
   out: ReplySink | undefined,
 ): Reply | Steps<Reply> {
   const beganMs = beginning(call, request, context)
-  return counted(call.client, request, beganMs, call.start(request, out))
+  return counted(call.client, request, beganMs, inVersion(call, request, context, call.start(request, out)))
+}
+
+/** Returns the reply in the shape of the client's protocol version. A script converts it for the version that it has chosen. */
+function inVersion(
+  call: Call,
+  { command, args }: Request,
+  context: Context,
+  work: Reply | Steps<Reply>,
+): Reply | Steps<Reply> {
+  const inResp2 = command.data?.inResp2
+  if (inResp2 === undefined || call.client.version === 3 || context === 'lua') return work
+  return afterSteps<Reply, Reply>(work, (reply) => (isList(reply) ? inResp2(reply, args) : reply))
 }
 
 /** Whether `work` is certainly a finished reply and no error. It recognizes only the usual replies, by their type or identity. */

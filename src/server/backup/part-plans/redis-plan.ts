@@ -20,6 +20,7 @@ export interface DatabaseSurvey {
   readonly longestBytes: number
   readonly hasListsOrStreams: boolean
   readonly hasFieldTtls: boolean
+  readonly hasDocuments: boolean
   /** Whether the database was saved while a restore into it was incomplete. */
   readonly isHalfRestored: boolean
 }
@@ -107,6 +108,7 @@ function unfitPart(
 ): string | undefined {
   if (!isAlwaysWritable) return undefined
   if (saved.hasListsOrStreams && !takesLists) return 'lists or streams in a cluster'
+  if (saved.hasDocuments) return 'JSON documents'
   if (saved.hasFieldTtls) return 'TTLs of fields'
   return saved.longestBytes > alwaysWritableStringSizeMax
     ? `value of ${sizeText(saved.longestBytes)}`

@@ -66,6 +66,7 @@ export function surveyDatabase(database: SavedDatabase, nowMs: number): Database
     longestBytes: 0,
     hasListsOrStreams: false,
     hasFieldTtls: false,
+    hasDocuments: false,
     isHalfRestored: false,
   }
   for (const saved of database(nowMs)) {
@@ -77,6 +78,7 @@ export function surveyDatabase(database: SavedDatabase, nowMs: number): Database
     survey.bytes += bytes
     survey.longestBytes = Math.max(survey.longestBytes, longestBytes)
     survey.hasListsOrStreams ||= value.type === 'list' || value.type === 'stream'
+    survey.hasDocuments ||= value.type === 'json'
     survey.hasFieldTtls ||= value.type === 'hash' && Number.isFinite(value.firstExpiry)
   }
   return survey
@@ -303,7 +305,7 @@ class DatabaseRestore {
   }
 
   #isWhole(saved: PlacedValue): boolean {
-    if (saved.value.type === 'string') return true
+    if (saved.value.type === 'string' || saved.value.type === 'json') return true
     if (saved.bytes > this.#wholeBytesMax) return false
     const isTaken = (argument: string): boolean => argument.length <= alwaysWritableStringSizeMax
     return !this.#found.isAlwaysWritable || restoreCommandOf(saved).every(isTaken)

@@ -50,7 +50,7 @@ export function* piecesOf(
   { key, value }: SavedValue,
   { presentCount, keepsValues }: PieceOptions,
 ): Iterable<Command> {
-  if (value.type === 'string') return
+  if (value.type === 'string' || value.type === 'json') return
   const missing = itemsOf(value)
   for (let skipped = 0; skipped < presentCount; skipped++) missing.next()
   if (value.type === 'stream') {
@@ -90,6 +90,7 @@ export function* expiryCommandsOf({ key, value, expiresAt }: SavedValue): Iterab
 function* itemsOf(value: Value): Generator<readonly string[], void, void> {
   switch (value.type) {
     case 'string':
+    case 'json':
       return yield [value.value]
     case 'list':
     case 'set':

@@ -13,6 +13,7 @@ export const typeTexts: Readonly<Record<string, string>> = {
   set: 'set',
   zset: 'sorted set',
   stream: 'stream',
+  'ReJSON-RL': 'JSON',
 }
 
 /** The name of the length, and the headings of the columns. */
@@ -22,6 +23,7 @@ const layouts: Readonly<Record<string, readonly [length: string, ...columns: str
   set: ['Members', 'Member'],
   zset: ['Members', 'Member', 'Score'],
   stream: ['Entries', 'Id, newest first', 'Fields'],
+  'ReJSON-RL': ['Values', 'Path', 'JSON'],
 }
 /** A longer cell is folded. */
 const lineSizeMax = 120
@@ -107,7 +109,7 @@ function contentView({ type, rows, length }: ValuePage): ComponentChild {
     h('div', { class: `redis-rows of-${type}` }, tableView('Value', columns, cells))
   if (type === 'stream') return table(rows.map(entryCells))
   const label = (row: readonly Cell[]): string => nameOf(row[0]?.bytes.subarray(0, 64) ?? new Uint8Array(0))
-  const isOrdered = type === 'list' || type === 'zset'
+  const isOrdered = type === 'list' || type === 'zset' || type === 'ReJSON-RL'
   const sorted = isOrdered ? rows : rows.toSorted((one, other) => byName.compare(label(one), label(other)))
   return table(sorted.map((row) => row.map(cellView)))
 }

@@ -1,0 +1,2 @@
+export type { RE2JS } from '#re2js'
+export function loadRe2(): typeof import('#re2js')

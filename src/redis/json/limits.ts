@@ -1,0 +1,70 @@
+// The limits of documents and paths, and the error that ends a command which passes one. docs/use/redis-json.md lists them.
+import { ErrorWithoutStack, type Steps } from '../../base/util/index.ts'
+
+/** The most arrays and objects around a value. */
+export const depthMax = 128
+/** The most bytes of a document's text. A document that takes more memory than this cannot grow, so its text stays shorter. */
+export const documentBytesMax: number = 64 * 1024 * 1024
+/** The most bytes of a string with its escapes. A string is copied and searched without a pause. */
+export const stringBytesMax: number = 16 * 1024 * 1024
+/** The most bytes of a member's name, and of a path. */
+export const nameBytesMax: number = 64 * 1024
+/** The most bytes of a reply. No client could receive a larger one. */
+export const replyBytesMax: number = 128 * 1024 * 1024
+/** The most steps of work that the paths of one command may take in one document. A step is about the visit of one value. */
+const stepCountMax = 10_000_000
+const stepsPerPause = 1_024
+/** Reading this many bytes counts as a step. */
+const bytesPerStep = 16
+
+export interface Refusal {
+  readonly error: string
+}
+
+/** Ends the work of a command before it has changed anything. Its message is the reply, and it never leaves this module. */
+export class Refused extends ErrorWithoutStack {}
+
+export function tooLarge(): Refused {
+  return new Refused('ERR A document can have at most 64 MiB')
+}
+
+export function tooDeep(): Refused {
+  return new Refused(`ERR A document can have at most ${depthMax} levels`)
+}
+
+/** Returns the result of the steps, or the refusal that they throw. */
+export function* orRefusal<Result>(steps: Steps<Result>): Steps<Result | Refusal> {
+  try {
+    return yield* steps
+  } catch (error) {
+    if (error instanceof Refused) return { error: error.message }
+    throw error
+  }
+}
+
+/** Counts the work on one document: all of it to know when to pause, and that of paths to limit it. */
+export class Work {
+  #sincePause = 0
+  #limitedCount = 0
+
+  /** Counts work that the size of the document or of the reply bounds. */
+  pace(bytes: number, stepCount = 1): void {
+    this.#sincePause += stepCount + bytes / bytesPerStep
+  }
+
+  /** Counts work that a path can multiply. Throws `Refused` at the limit. */
+  spend(stepCount: number, bytes = 0): void {
+    const count = stepCount + bytes / bytesPerStep
+    this.#sincePause += count
+    this.#limitedCount += count
+    if (this.#limitedCount > stepCountMax)
+      throw new Refused('ERR The path needs more than 10 million steps. Ask for less at a time.')
+  }
+
+  /** Returns whether the caller should yield now. */
+  takePause(): boolean {
+    if (this.#sincePause < stepsPerPause) return false
+    this.#sincePause = 0
+    return true
+  }
+}

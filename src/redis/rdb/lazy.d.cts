@@ -1,0 +1,1 @@
+export function loadJson(): typeof import('#redis-json')
