@@ -74,7 +74,7 @@ export class JsonScanner {
     while (this.item());
   }
 
-  /** Steps over one scalar or opening bracket, with its name and the brackets that close after it. Returns whether more follows. */
+  /** Steps over one scalar or opening bracket, with its name and the closing brackets after it. Returns whether more follows. */
   item(): boolean {
     if (this.#isInObject()) this.#name()
     const first = this.#peek()

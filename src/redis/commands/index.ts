@@ -14,8 +14,9 @@
  * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
  * `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `words`,
  * `long-double`, `glob`, `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with
- * `stream`, and geographic ones with `geohash`. `json-commands` has only records. Redis lacks those of `version-commands` and `peek-command`. The commands that
- * `redis/server` runs: `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
+ * `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that
+ * `redis/server` runs: `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands. `json-commands`
+ * has the records for `redis/json`.
  *
  * Source: the command reference of Redis.
  */

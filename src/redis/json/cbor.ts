@@ -1,7 +1,7 @@
 /**
  * Converts CBOR to JSON text. Redis 8.8 saves a document in that form.
  *
- * Sources: RFC 8949, and RFC 8746 for arrays of numbers. The tag of an array of 16-bit brain floats is that in files of Redis 8.8.
+ * Sources: RFC 8949, and RFC 8746 for arrays of numbers. The tag for 16-bit brain floats is that in files of Redis 8.8.
  */
 import { latin1FromRange, type Steps } from '../../base/util/index.ts'
 import {

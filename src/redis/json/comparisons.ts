@@ -5,7 +5,7 @@ import type { Draft } from './parts.ts'
 import { contentsOf, isInteger } from './scalars.ts'
 import { isContainer, kindOf, type Slot } from './slots.ts'
 
-/** Returns the sign of `one - other` for two scalars of one kind, and NaN for all other values. Strings compare by their bytes. */
+/** Returns the sign of `one - other` for two scalars of one kind, and NaN otherwise. Strings compare by their bytes. */
 export function orderOf(one: Slot, other: Slot): number {
   const kind = kindOf(one)
   if (kind !== kindOf(other) || isContainer(one)) return Number.NaN

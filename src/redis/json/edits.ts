@@ -10,7 +10,7 @@ import { idOf, isNode, joinInline, type Key, kindOf, nodeOf, type Slot, splitInl
 export type Change = (slot: Slot) => Steps<Slot | undefined>
 
 /** A change of one value takes about as long as this many visits. The caller of a change counts them. */
-export const stepsPerChange = 20
+export const stepsPerChange = 40
 
 /** Stores a value, and returns its slot. An item of `tree` may be a slot already. `id` is for its outermost node. */
 export function* storeTree(writer: PartWriter, tree: Tree, id?: string): Steps<Slot> {

@@ -3,7 +3,9 @@
  * first command that needs it, so other modules import only its types, and reach the rest through a `lazy.cjs`.
  *
  * To read documents elsewhere: `parsePath` once, then `valuesAt(keyspace.documents.partsOf(key), path)`. Each value is JSON text,
- * whose kind `kindOf` tells, and `contentsOf` unquotes a string. Every change reaches `DatasetOwner.changed` or `Dataset.applied`.
+ * whose kind `kindOf` tells, and `contentsOf` unquotes a string.
+ * `DatasetOwner.changed` and `Dataset.applied` report the key for each changed part, but not for an undo. A document is whole
+ * only between commands, or on a follower between commit units.
  *
  * Terms
  * - part: a name with a text, as a field of a hash. A document is stored, logged and undone part by part.
@@ -20,7 +22,8 @@
  * Storage: `parts`, `sequence`, `children`, `edits`, `documents`. Paths: `path-parser`, `selection`, `comparisons`, `patterns`.
  * Commands: `requests`, `get-commands`, `read-commands`, `set-commands`, `edit-commands`, `remove-commands`, `commands`.
  *
- * Sources: the command reference of Redis, the replies of Redis 8.8, and RFC 7396. The reasons: docs/internals/design/redis-json.md.
+ * Sources: the command reference of Redis, the replies of Redis 8.8, and RFC 7396.
+ * The reasons: docs/internals/design/redis-json.md.
  */
 export { ok } from '../codec/index.ts'
 export { jsonFromCbor } from './cbor.ts'

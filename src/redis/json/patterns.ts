@@ -28,7 +28,7 @@ export class Patterns {
     this.#work = work
   }
 
-  /** Whether the pattern occurs in the string, or undefined if the pattern is invalid. Throws `Refused` if either is too large. */
+  /** Whether the pattern occurs in the string, or undefined if the pattern is invalid. Throws `Refused` at a limit. */
   test(pattern: Slot, string: Slot): boolean | undefined {
     const { size, expression } = this.#known.get(pattern) ?? this.#compile(pattern)
     if (size * string.length > matchSizeMax)

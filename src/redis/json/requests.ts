@@ -83,19 +83,21 @@ export function checkDepth(depth: number, levelCount: number): void {
 
 /**
  * Changes each match in the draft. `changeOf` gets the match with its index, and returns undefined to skip it. The deepest come
- * first, because a change of an array or object can move or remove the matches within it.
+ * first by default, because a change of an array or object can move or remove the matches within it.
  */
 export function* changeEach(
   { draft, matches }: Pick<Found, 'draft' | 'matches'>,
   changeOf: (match: Match, at: number) => Change | undefined,
+  order: 'deepest first' | 'as matched' = 'deepest first',
 ): Steps<void> {
   // This refuses too many matches before they are sorted.
   draft.work.spend(stepsPerChange * matches.length)
   const depthAt = (at: number): number => (matches[at] as Match).depth
   const indexes = Array.from(matches.keys())
-  for (const at of matches.length > 1
-    ? yield* sortInSteps(indexes, (one, other) => depthAt(other) - depthAt(one))
-    : indexes) {
+  const isInOrder = matches.length < 2 || order === 'as matched'
+  for (const at of isInOrder
+    ? indexes
+    : yield* sortInSteps(indexes, (one, other) => depthAt(other) - depthAt(one))) {
     const match = matches[at] as Match
     const change = changeOf(match, at)
     if (change !== undefined) yield* changeAt(draft, keysOf(match), change)

@@ -7,6 +7,7 @@
  * Only the top page can be empty. Pages are not merged, so the height is that of the greatest length so far.
  */
 import { present, type Steps } from '../../base/util/index.ts'
+import { countWhile } from '../structures/index.ts'
 import type { Draft, PartWriter } from './parts.ts'
 
 interface Page {
@@ -15,24 +16,31 @@ interface Page {
   readonly entries: readonly string[]
 }
 
+/** A page that was read. */
+interface ReadPage extends Page {
+  /** For each child of an inner page: the index after its last entry. */
+  readonly ends: readonly number[]
+}
+
 /** A page with more than one entry has at most this many bytes of them. */
 const pageBytesMax = 512
-const none: readonly string[] = []
+const none: readonly never[] = []
+const cachedCountMax = 256
+
+/** Inner pages by their text. Each access to a long array passes them, and parsing one takes longer than the rest. */
+const innerPages = new Map<string, ReadPage>()
 
 export function countOf(draft: Draft, id: string): number {
-  return countIn(readPage(draft, id))
+  const { entries, ends } = readPage(draft, id)
+  return ends.at(-1) ?? entries.length
 }
 
 /** Returns the entry at an index, or undefined if there is none. */
 export function entryAt(draft: Draft, id: string, index: number): string | undefined {
-  const { isLeaf, entries } = readPage(draft, id)
+  const { isLeaf, entries, ends } = readPage(draft, id)
   if (isLeaf) return entries[index]
-  let rest = index
-  for (const child of entries) {
-    if (rest < countBelow(child)) return entryAt(draft, idBelow(child), rest)
-    rest -= countBelow(child)
-  }
-  return undefined
+  const at = childAt(ends, index)
+  return entryAt(draft, idBelow(entries[at] as string), index - startOf(ends, at))
 }
 
 /** Yields the entries at the indexes [first, end), a page at a time. The sequence must not change meanwhile. */
@@ -42,15 +50,16 @@ export function* entriesOf(
   first: number,
   end: number,
 ): Iterable<readonly string[]> {
-  const { isLeaf, entries } = readPage(draft, id)
+  const { isLeaf, entries, ends } = readPage(draft, id)
   if (isLeaf)
     return yield first <= 0 && end >= entries.length ? entries : entries.slice(Math.max(0, first), end)
-  let start = 0
-  for (const child of entries) {
-    if (start >= end) return
-    if (start + countBelow(child) > first) yield* entriesOf(draft, idBelow(child), first - start, end - start)
-    start += countBelow(child)
-  }
+  for (let at = childAt(ends, first); at < entries.length && startOf(ends, at) < end; at++)
+    yield* entriesOf(
+      draft,
+      idBelow(entries[at] as string),
+      first - startOf(ends, at),
+      end - startOf(ends, at),
+    )
 }
 
 /** Writes a new sequence. */
@@ -95,29 +104,25 @@ export function* removeSequence(draft: Draft, id: string): Steps<void> {
 /** Changes the pages below this one, and returns what it must become: `page` itself if no count has changed. */
 function* spliced(
   draft: Draft,
-  page: Page,
+  page: ReadPage,
   first: number,
   end: number,
   inserted: readonly string[],
 ): Steps<Page> {
-  const { isLeaf, entries } = page
+  const { isLeaf, entries, ends } = page
   if (isLeaf) return { isLeaf, entries: entries.slice(0, first).concat(inserted, entries.slice(end)) }
+  const [firstChild, lastChild] = [childAt(ends, first), childAt(ends, Math.max(first, end - 1))]
   let changed: string[] = []
-  let [start, left] = [0, inserted]
-  for (const [at, child] of entries.entries()) {
-    const count = countBelow(child)
-    const [from, to] = [Math.max(0, first - start), Math.min(count, Math.max(0, end - start))]
-    start += count
-    if (from < to || (left.length > 0 && (from < count || at === entries.length - 1))) {
-      const before = readPage(draft, idBelow(child))
-      const after = yield* spliced(draft, before, from, to, left)
-      changed = changed.concat(after === before ? child : yield* writePages(draft, idBelow(child), after))
-      left = none
-      if (draft.work.takePause()) yield
-    } else changed.push(child)
+  for (let at = firstChild; at <= lastChild; at++) {
+    const [child, start] = [entries[at] as string, startOf(ends, at)]
+    const before = readPage(draft, idBelow(child))
+    const [from, to] = [Math.max(0, first - start), Math.min(end, ends[at] as number) - start]
+    const after = yield* spliced(draft, before, from, to, at === firstChild ? inserted : none)
+    changed = changed.concat(after === before ? child : yield* writePages(draft, idBelow(child), after))
+    if (draft.work.takePause()) yield
   }
-  const isSame = changed.length === entries.length && changed.every((child, at) => child === entries[at])
-  return isSame ? page : { isLeaf, entries: changed }
+  if (firstChild === lastChild && changed.length === 1 && changed[0] === entries[firstChild]) return page
+  return { isLeaf, entries: entries.slice(0, firstChild).concat(changed, entries.slice(lastChild + 1)) }
 }
 
 /**
@@ -153,9 +158,28 @@ function bytesUpTo(entries: readonly string[], bytesMax: number): number {
   return bytes
 }
 
-function readPage(draft: Draft, id: string): Page {
+function readPage(draft: Draft, id: string): ReadPage {
   const text = present(draft.get(pagePart(id)), 'a page that is referred to exists')
-  return { isLeaf: text[0] === 'L', entries: text.length === 1 ? none : text.slice(1).split('\n') }
+  if (text[0] === 'L')
+    return { isLeaf: true, entries: text.length === 1 ? none : text.slice(1).split('\n'), ends: none }
+  const known = innerPages.get(text)
+  if (known !== undefined) return known
+  const entries = text.slice(1).split('\n')
+  const ends: number[] = []
+  for (const child of entries) ends.push((ends.at(-1) ?? 0) + countBelow(child))
+  const page = { isLeaf: false, entries, ends }
+  if (innerPages.size === cachedCountMax) innerPages.clear()
+  innerPages.set(text, page)
+  return page
+}
+
+/** Returns the child of an inner page that has this index, or else the last one. */
+function childAt(ends: readonly number[], index: number): number {
+  return countWhile(ends.length - 1, (at) => (ends[at] as number) <= index)
+}
+
+function startOf(ends: readonly number[], child: number): number {
+  return child === 0 ? 0 : (ends[child - 1] as number)
 }
 
 function writePage(writer: PartWriter, id: string, { isLeaf, entries }: Page): void {

@@ -3,7 +3,7 @@ import { type Steps, StringMap, StringSet } from '../../base/util/index.ts'
 import { ok, type Reply } from '../codec/index.ts'
 import { childOf, valueAt } from './children.ts'
 import { checkWhole, writeWhole } from './documents.ts'
-import { replaced, stepsPerChange, storeTree, withMember, withoutMembers } from './edits.ts'
+import { type Change, replaced, stepsPerChange, storeTree, withMember, withoutMembers } from './edits.ts'
 import { documentBytesMax, Refused } from './limits.ts'
 import { type Branch, type Parsed, parseJson, parseScalar, type Tree } from './parser.ts'
 import { type DocumentStore, Draft, rootId, rootPart, type StoredParts } from './parts.ts'
@@ -69,7 +69,7 @@ export const setMany: Run = refusing(function* (store, args) {
     if (target === 'whole') {
       draft.clear()
       draft.set(rootPart, yield* storeTree(draft, value.tree, rootId))
-    } else yield* put(draft, target, value, replaced)
+    } else yield* put(draft, target, value, 'replace')
     yield
   }
   for (const [key, draft] of drafts) yield draft.check(store, key)
@@ -88,7 +88,7 @@ export const merge: Run = refusing(function* (store, [key = '', pathText = '', t
   const draft = new Draft(parts)
   const target = yield* targetOf(draft, path)
   if (target.matches.length === 0) return null
-  yield* put(draft, target, value, merged)
+  yield* put(draft, target, value, 'merge')
   yield* save(store, { draft, key })
   return ok
 })
@@ -120,7 +120,7 @@ function* setAny(store: DocumentStore, args: Args): Steps<Reply> {
   const draft = new Draft(parts)
   const target = yield* targetOf(draft, path, condition)
   if (target.matches.length === 0) return null
-  yield* put(draft, target, value, replaced)
+  yield* put(draft, target, value, 'replace')
   yield* save(store, { draft, key })
   return ok
 }
@@ -159,27 +159,24 @@ function* targetOf(draft: Draft, path: Path, condition?: 'NX' | 'XX'): Steps<Tar
   return { matches: parents.filter(({ slot }) => kindOf(slot) === 'object'), name }
 }
 
-/** Writes a value at its target. `combine` returns what an existing value becomes. */
+/** Writes a value at its target. As in Redis, a merge changes an outer match before those within it. */
 function put(
   draft: Draft,
   { matches, name }: Target,
   { tree, depth }: Parsed,
-  combine: typeof replaced,
+  how: 'replace' | 'merge',
 ): Steps<void> {
-  return changeEach({ draft, matches }, (match) => {
+  const changeOf = (match: Match): Change => {
     checkDepth(match.depth + Number(name !== undefined), depth)
-    if (name === undefined) return (slot) => combine(draft, slot, tree)
+    if (name === undefined) return (slot) => (how === 'merge' ? merged : replaced)(draft, slot, tree)
     return function* (object) {
       // An earlier value of JSON.MSET may have replaced the object, or added this member.
       if (kindOf(object) !== 'object') return undefined
-      return yield* withMember(
-        draft,
-        object,
-        name,
-        yield* replaced(draft, childOf(draft, object, name) ?? 'null', tree),
-      )
+      const value = yield* replaced(draft, childOf(draft, object, name) ?? 'null', tree)
+      return yield* withMember(draft, object, name, value)
     }
-  })
+  }
+  return changeEach({ draft, matches }, changeOf, how === 'merge' ? 'as matched' : 'deepest first')
 }
 
 /** Applies a merge patch of RFC 7396: an object is merged member by member, in which null removes. Anything else replaces. */

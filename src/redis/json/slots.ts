@@ -3,8 +3,8 @@
  *
  *     slot = canonical JSON | "O" id | "A" id
  *
- * Canonical JSON is UTF-8 with one character for each byte. It has no white space, no duplicate names, and the numbers and strings
- * of `scalars`. An array or object is canonical text only up to `inlineBytesMax`, and then contains no reference.
+ * Canonical JSON is UTF-8 with one character for each byte. It has no white space, no duplicate names, and the numbers and
+ * strings of `scalars`. An array or object is canonical text only up to `inlineBytesMax`, and then contains no reference.
  */
 import type { JsonKind } from '../../base/text/index.ts'
 
