@@ -27,6 +27,7 @@ export {
   otherDatabase,
   type SeenKeys,
 } from './check-database-changes.ts'
+export { checkDocument, commandsFor, documentKey } from './check-documents.ts'
 export { checkExpiry, type ExpiringItem } from './check-expiry.ts'
 export {
   type AcknowledgedCommit,

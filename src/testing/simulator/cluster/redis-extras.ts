@@ -7,9 +7,11 @@ import { SeededRandom } from '../../../base/util/index.ts'
  * - `functions`: libraries are replaced and called (function-user.ts).
  * - `freshness`: a client reads at one node after the other, right after a write or around an expiry (fresh-reader.ts).
  * - `renames`: a large key changes its name (rename-user.ts). Not beside `eviction`, which may take it.
+ * - `documents`: the parts of a JSON document change (document-user.ts). Likewise not beside `eviction`.
  * - `conversion`: the always-writable database becomes consistent (redis-load.ts). All other extras need a consistent database.
  */
-export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'conversion'
+export type RedisExtra =
+  'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'documents' | 'conversion'
 
 /** The options of a run that matter here. */
 interface Run {
@@ -23,7 +25,14 @@ interface Run {
 }
 
 const extrasStream = 0xe87a5
-const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3, freshness: 0.5, renames: 0.5 }
+const consistentChances = {
+  workers: 0.6,
+  eviction: 0.25,
+  functions: 0.3,
+  freshness: 0.5,
+  renames: 0.5,
+  documents: 0.5,
+}
 const conversionChance = 0.3
 const calmChance = 0.3
 /** Faults under which every replica keeps responding. */

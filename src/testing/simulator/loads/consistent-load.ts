@@ -20,6 +20,7 @@ import { type ClusterNode, rootPassword, type SimulatedCluster } from '../cluste
 import { SimulatedProcess } from '../environment/index.ts'
 import { BlockedWorkers } from './blocked-workers.ts'
 import { CacheUser } from './cache-user.ts'
+import { DocumentUser } from './document-user.ts'
 import type { ExtraSetup } from './extra-load.ts'
 import { FreshReader } from './fresh-reader.ts'
 import { FunctionUser } from './function-user.ts'
@@ -61,6 +62,7 @@ export class ConsistentLoad {
   readonly #functions: FunctionUser | undefined
   readonly #fresh: FreshReader | undefined
   readonly #renames: RenameUser | undefined
+  readonly #documents: DocumentUser | undefined
   readonly #calls: AtomicCall[] = []
   /** The calls of the readers. They do not count towards a round's limits, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
@@ -95,6 +97,8 @@ export class ConsistentLoad {
     if (extras.includes('freshness')) this.#fresh = new FreshReader(this.#extraSetup('fresh'))
     if (extras.includes('renames') && this.#cache === undefined)
       this.#renames = new RenameUser(this.#extraSetup('renames'))
+    if (extras.includes('documents') && this.#cache === undefined)
+      this.#documents = new DocumentUser(this.#extraSetup('documents'))
   }
 
   get history(): ConsistentHistory {
@@ -111,7 +115,7 @@ export class ConsistentLoad {
 
   start(): void {
     const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
-    const extras = [this.#workers, this.#cache, this.#functions, this.#fresh, this.#renames]
+    const extras = [this.#workers, this.#cache, this.#functions, this.#fresh, this.#renames, this.#documents]
     const clients = [...this.#clients, ...extras].map((client) => client?.run())
     this.#running = Promise.all([...clients, ...readers, this.#listen()])
   }
@@ -152,10 +156,10 @@ export class ConsistentLoad {
     }
     if (functions !== undefined)
       await until(healedPromises.serves, reader, (session) => functions.callAll(session))
-    const renames = this.#renames
-    if (renames !== undefined) {
-      for (const node of nodes) await until(healedPromises.serves, node, (session) => renames.look(session))
-      this.violations.push(...renames.violations)
+    for (const user of [this.#renames, this.#documents]) {
+      if (user === undefined) continue
+      for (const node of nodes) await until(healedPromises.serves, node, (session) => user.look(session))
+      this.violations.push(...user.violations)
     }
     // This is last, because it leaves no room for writes.
     if (cache !== undefined)
