@@ -65,9 +65,19 @@ const flat = `
   XGROUP DESTROY stream none|XPENDING stream all|XPENDING stream all #middle + 5|XPENDING stream all - + 5 idle
   XREADGROUP GROUP all idle COUNT 5 CLAIM 0 STREAMS stream >|LTRIM list 0 9
   XCLAIM stream all idle 0 #middle-1|XAUTOCLAIM stream all idle 0 #middle COUNT 5|XAUTOCLAIM stream all idle 9999 0 COUNT 5
-  XINFO STREAM stream|XINFO STREAM stream FULL|XINFO GROUPS stream|XINFO CONSUMERS stream all`
+  XINFO STREAM stream|XINFO STREAM stream FULL|XINFO GROUPS stream|XINFO CONSUMERS stream all
 
-/** Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row. */
+  JSON.GET json $.map.#middle|JSON.GET json $.list[#half]|JSON.MGET json hash $.list[-9:]|JSON.SET json $.map.#middle 2
+  JSON.SET json $.map.new 2|JSON.SET json $ 1|JSON.MSET json $.list[#half] 1|JSON.MERGE json $.map {"new":1}|JSON.DEL json
+  JSON.FORGET json $.list[#half]|JSON.CLEAR json $.map.#last|JSON.TOGGLE json $.flag|JSON.TYPE json $.*|JSON.RESP json $.flag
+  JSON.DEBUG MEMORY json $.flag|JSON.NUMINCRBY json $.list[0] 1|JSON.NUMMULTBY json $.list[0] 2|JSON.NUMPOWBY json $.list[0] 2
+  JSON.STRAPPEND json $.text "v"|JSON.STRLEN json $.text|JSON.OBJKEYS json|JSON.OBJLEN json $.map|JSON.ARRLEN json $.list
+  JSON.ARRAPPEND json $.list 1|JSON.ARRINSERT json $.list #half 1|JSON.ARRPOP json $.list 0|JSON.ARRTRIM json $.list 5 -5`
+
+/**
+ * Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row.
+ * Unlike in Redis, removing a member of a JSON object is among them, as docs/use/redis-json.md says.
+ */
 const growing = `
   GET string|DIGEST string|LCS string number|BITCOUNT string|BITPOS string 1|BITOP NOT new string|KEYS *|COPY hash new
   DUMP set; RESTORE new 0 #dump|DUMP list; RESTORE-ASKING new 0 #dump|SORT list DESC STORE new|SORT_RO set ALPHA LIMIT 0 5
@@ -75,7 +85,8 @@ const growing = `
   SUNIONSTORE new set few|ZUNION 2 scores few|ZUNIONSTORE new 2 scores few|ZINTERCARD 2 scores set|ZRANGE scores 0 -1
   ZREMRANGEBYRANK scores 1 #half|GEOSEARCH places FROMLONLAT 0 0 BYRADIUS 900 km COUNT 5 ASC|LRANGE list 0 -1
   LINDEX list #half|LINSERT list BEFORE #middle v|LREM list 0 #middle|LPOS list #last|XRANGE stream - +
-  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all`
+  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all
+  JSON.GET json|JSON.GET json $..none|JSON.ARRINDEX json $.list #last|JSON.DEL json $.map.#middle`
 
 /** The commands that have no row, by the reason. */
 export const withoutRow: Readonly<Record<string, string>> = {
@@ -132,6 +143,13 @@ export function* fillOf(size: number): Iterable<readonly string[]> {
   // What an APPEND copies depends on how full the last page is, so that is the same for all sizes.
   yield ['SET', 'string', '\0'.repeat(2 ** 14 * Math.ceil(size / 500))]
   yield ['SET', 'number', '1']
+  const names = Array.from({ length: size }, (_, at) => nameOf(at))
+  yield [
+    'JSON.SET',
+    'json',
+    '$',
+    `{"flag":true,"text":"","list":[${names}],"map":{${names.map((name) => `"${name}":1`)}}}`,
+  ]
   yield ['SADD', 'few', ...Array.from({ length: 10 }, (_, at) => nameOf(at))]
   for (const group of ['all', 'none']) yield ['XGROUP', 'CREATE', 'stream', group, '0']
   yield ['XREADGROUP', 'GROUP', 'all', 'busy', 'COUNT', `${size - 5}`, 'STREAMS', 'stream', '>']

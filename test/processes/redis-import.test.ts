@@ -11,8 +11,8 @@ import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { runToEnd } from './harness.ts'
 
-async function startTarget(t: TestContext) {
-  const quorate = await openQuorate({ listenRedis: 0, redisMode: 'always-writable' })
+async function startTarget(t: TestContext, redisMode: 'always-writable' | 'consistent' = 'always-writable') {
+  const quorate = await openQuorate({ listenRedis: 0, redisMode })
   t.after(() => quorate.close())
   const url = quorate.redisUrl ?? ''
   const client = await connectLines(Number(new URL(url).port))
@@ -42,6 +42,22 @@ test('a file arrives with its databases, TTLs, pending entries and functions', a
     ':4102444800000 :10 :3 :3 :1 +OK $4 -inf',
   )
   assert.match(await client.run('SELECT 0', 'XPENDING stream workers'), /:2 \$3 1-5 \$3 2-0 .* ann/)
+})
+
+test('documents arrive with their TTLs, but not in an always-writable database', async (t) => {
+  if (isLeftOut(t)) return
+  const file = samplePath('redis-8.8-json')
+  assert.match(
+    (await (await startTarget(t)).run(file)).stderr,
+    /takes no JSON document.*--redis-mode consistent/,
+  )
+  const { client, run } = await startTarget(t, 'consistent')
+  await client.run('SET doc other')
+  assert.equal((await run(file, '--merge')).code, 0)
+  assert.equal(
+    await client.run('JSON.GET doc .b[7]', 'PEXPIRETIME doc', 'DBSIZE'),
+    '$20 18446744073709551615 :4102444800000 :5',
+  )
 })
 
 test('a damaged, newer or unsuitable file changes nothing, and keys of the target need a flag', async (t) => {

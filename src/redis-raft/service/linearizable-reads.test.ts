@@ -19,6 +19,7 @@ const data = [
   'xgroup create x g 0',
   'xreadgroup group g c streams x >',
   'pfadd p a',
+  'json.set j $ {"s":"x","l":[1]}',
 ]
 const followerReads = `
   get s; mget s h none; strlen s; getrange s 0 0; substr s 0 0; digest s; lcs s s; vget s; exists s none; touch s; type h;
@@ -30,7 +31,9 @@ const followerReads = `
   zrangebyscore z 0 inf; zrevrangebyscore z inf 0; zrangebylex z - +; zrevrangebylex z + -; zcount z 0 inf; zlexcount z - +;
   zunion 1 z; zinter 1 z; zdiff 1 z; zintercard 1 z; zscan z 0; geodist z m m; geohash z m; geopos z m;
   geosearch z frommember m byradius 1 km; georadius_ro z 13 38 1 km; georadiusbymember_ro z m 1 km;
-  llen l; lrange l 0 -1; lindex l 0; lpos l 1; sort_ro l; xlen x; xrange x - +; xrevrange x + -`
+  llen l; lrange l 0 -1; lindex l 0; lpos l 1; sort_ro l; xlen x; xrange x - +; xrevrange x + -;
+  json.get j; json.mget j none $.s; json.type j; json.resp j; json.debug memory j; json.strlen j .s; json.objkeys j;
+  json.objlen j; json.arrindex j .l 1; json.arrlen j .l`
 const leaderReads = `
   ttl s; pttl s; httl h fields 1 f; hpttl h fields 1 f; xpending x g - + 1; xinfo consumers x g; object idletime s; peek s;
   pfcount p; memory usage s; keys *; scan 0; randomkey; dbsize; sort_ro l get s*; xread streams x 0; eval_ro return(1) 0`

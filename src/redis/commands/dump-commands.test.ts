@@ -64,7 +64,7 @@ test('a bad payload or option gets an error and changes nothing', () => {
     [[payloadOf('\0\x01ab')], /Bad data format$/],
     [[payloadOf('\x05\x01\x01a\0\0\0\0\0\0\xf8\x7f')], /Bad data format$/],
     [[payloadOf('\0\xc3\x02\x80\x01\0\0\0\0a')], /Bad data format$/],
-    [[payloadOf('\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03')], /module type ReJSON-RL/],
+    [[payloadOf('\x07\x81\x45\xe2\x52\x38\xdf\x91\x30\x03')], /module type ReJSON-RM/],
     [[payloadOf('\x01\x01\x01a')], /Lists/],
     [[payloadOf(`\x18${'\0'.repeat(5)}\x01\0\0\x01\x01\x01f\x01v`, 12)], /fields with a TTL/],
     [[hello, 'FREQ', '256'], /Invalid FREQ/],

@@ -100,10 +100,25 @@ test('a newer version, an unknown type and the value of a module are refused by 
   refuses(fileWith('', 'REDIS0015'), /RDB version 15/)
   refuses(fileWith('', 'VALKEY081'), /RDB version 81/)
   refuses(fileWith('\x1c\x01k'), /key "k" of database 0: its value has the unknown type 28/)
-  refuses(fileWith(`\x07\x03doc${json}`), /key "doc" .* module type ReJSON-RL/)
+  refuses(fileWith(`\x07\x03doc${json.replace('\x2c', '\x30')}`), /key "doc" .* module type ReJSON-RM/)
+  refuses(fileWith(`\x07\x03doc${json.replace('\x03', '\x05')}`), /version 5 of the module type ReJSON-RL/)
   assert.deepEqual(itemsOf(fileWith(`\xf7${json}\x02\x02\x05\x01x\0`)), [
     { kind: 'module', name: 'ReJSON-RL' },
   ])
+})
+
+test('documents are read as the text that Redis shows, from the CBOR of 8.8 and from the text of older versions', () => {
+  const items = itemsOf(sampleFile('redis-8.8-json'))
+  assert.deepEqual(describe(items), {
+    '0 doc':
+      'json until 4102444800000: {"a":1,"b":[true,null,"\xc3\xa9\\n",-5,1.5,0.1,10000000000.0,18446744073709551615,' +
+      `-9223372036854775808,{},[]],"long":"${'abc'.repeat(20)}"}`,
+    '0 numbers': 'json: [[1,-2],[200],[300],[-70000],[50000000000],[18446744073709551615],[1.5],[0.1,0.2]]',
+    ...Object.fromEntries(['FP16', 'BF16', 'FP32'].map((key) => [`0 ${key}`, 'json: [0.1,2.5]'])),
+  })
+  assert.deepEqual(itemsOf(sampleFile('redis-8.8-json'), 1), items)
+  const text = '\x07\x01k\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x03[1]\0'
+  assert.deepEqual(describe(itemsOf(fileWith(text))), { '0 k': 'json: [1]' })
 })
 
 test('libraries of functions survive their payload, within a limit', () => {

@@ -18,6 +18,8 @@ const commandTests = [
   'src/redis/commands/scan-commands.test.ts',
   'src/redis/commands/version-commands.test.ts',
   'src/redis/dataset/dataset.test.ts',
+  'src/redis/json/commands.test.ts',
+  'src/redis/json/testdata/redis-8.8.txt',
   'src/redis/server/administration.test.ts',
   'src/redis/server/clients/blocking.test.ts',
   'src/redis/server/commands.test.ts',

@@ -78,7 +78,7 @@ test('the keys of MSETEX decide its permissions and its shard', async () => {
 test('what is left out gets an error with the reason, and COMMAND does not have it', async (t) => {
   const client = await (await serveRedis(t))()
   const errors = {
-    'json.set a $ 1': /^-ERR unknown command 'json.set': .* modules/,
+    'bf.add a 1': /^-ERR unknown command 'bf.add': .* modules/,
     'VADD a VALUES 1 1 b': /vector sets/,
     'ARSET a 0 b': /arrays/,
     'COMMANDLOG LEN slow': /SLOWLOG/,

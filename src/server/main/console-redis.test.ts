@@ -136,6 +136,31 @@ for (const database of ['0', '3']) {
   })
 }
 
+test('a document is listed, and paged by the values at its top', async () => {
+  const cluster = new WiredCluster(1)
+  await cluster.startAll()
+  const [node, many] = [cluster.node(0), numbers(250)]
+  await cluster.run(
+    node,
+    `JSON.MSET array $ [${many}] object $ {"a":[${many}],"b.c":{}} scalar $ 1.0`,
+    'SET text 1',
+  )
+  const { list, rows } = consoleAt(cluster, node)
+  assert.deepEqual(await list('0', '', { type: 'ReJSON-RL' }), [
+    'array ReJSON-RL',
+    'object ReJSON-RL',
+    'scalar ReJSON-RL',
+  ])
+  assert.deepEqual(
+    await rows('0', 'array'),
+    many.map((at) => `$[${at}] ${at}`),
+  )
+  assert.deepEqual(
+    [await rows('0', 'object'), await rows('0', 'scalar')],
+    [[`$.a [${many}]`, '$["b.c"] {}'], ['$ 1.0']],
+  )
+})
+
 test('looking creates neither the consistent databases nor shards, and a wrong question gets its cause', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new WiredCluster(1, ['--redis-mode=always-writable', portFlag('n1')])

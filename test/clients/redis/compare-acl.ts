@@ -25,6 +25,9 @@ const draws: readonly ((random: SeededRandom) => Args)[] = [
   (random) => drawCurrentRequest(random, random.pick(['strings', 'counters', 'hashes', 'streams'] as const)),
 ]
 
+/** The Redis of this test has no modules, so it refuses a rule that names their categories. */
+const plainCategories = categories.filter((category) => category !== 'json')
+
 async function startReal(t: TestContext): Promise<RealRedis> {
   const real = await RealRedis.start(present(process.env.REDIS_SERVER, 'REDIS_SERVER is set'))
   t.after(() => real.stop())
@@ -93,7 +96,8 @@ async function validOf(real: RealRedis, requests: readonly Request[]): Promise<r
 
 function drawSelector(random: SeededRandom, requests: readonly Request[]): Args {
   const command = (): string =>
-    random.pick(['+', '-']) + random.pick([`@${random.pick(categories)}`, random.pick(requests).fullName])
+    random.pick(['+', '-']) +
+    random.pick([`@${random.pick(plainCategories)}`, random.pick(requests).fullName])
   const key = (): string => {
     const [first = 'a'] = /^\w/.exec(random.pick(requests).routingKeys[0] ?? '') ?? []
     return random.pick(['~', '%R~', '%W~']) + random.pick([`${first}*`, `[^${first}]*`, '?*', '*[1a]'])

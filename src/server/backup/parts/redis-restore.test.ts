@@ -54,6 +54,7 @@ const readers: Readonly<Record<string, readonly string[]>> = {
   set: ['SCARD KEY', 'SMISMEMBER KEY 0 150 299'],
   zset: ['ZRANGE KEY 0 -1 WITHSCORES'],
   hash: ['HLEN KEY', 'HMGET KEY a b f0 f299'],
+  'ReJSON-RL': ['JSON.GET KEY'],
   stream: ['XRANGE KEY - +', 'DUMP KEY'],
 }
 
@@ -245,6 +246,24 @@ test('a database has all types, TTLs and stream groups, also after a swap and a 
     story.read(state, 3),
     /database 3 has no keys in the backup as of noon.*--redis-db 1, 2$/,
   )
+})
+
+test('documents of any size come back with their changes and TTLs, but not into an always-writable database', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start(t, 1)
+  const large = `{"list":[${numbers}],"text":"${'x'.repeat(1_100_000)}"}`
+  await story.run(
+    1,
+    'JSON.SET small $ [1]',
+    `JSON.SET large $ ${large}`,
+    'JSON.ARRPOP large $.list 7',
+    `PEXPIREAT large ${later}`,
+  )
+  const [prepare, expected] = [await story.read(await story.save(), 1), await story.content(1)]
+  assert.equal(expected['JSON.GET large'], large.replace(',7,', ','))
+  assert.equal(await story.calls.once(() => prepare(5)), undefined)
+  assert.deepEqual(await story.content(5), expected)
+  assert.match((await story.calls.once(() => prepare(0))) ?? '', /database 0 takes no JSON documents/)
 })
 
 test('keys in the target need a flag, which keeps or deletes them, and a database above maxmemory is refused', async (t) => {
