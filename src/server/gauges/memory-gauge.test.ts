@@ -81,3 +81,22 @@ test('the young generation grows to 32 MiB and no further, however much survives
   assert.equal(stderr, '')
   assert.ok(Number(stdout) > 16 * mebibyte && Number(stdout) <= 33 * mebibyte, stdout)
 })
+
+test('a small young generation grows to 16 MiB in one step, and no further', () => {
+  const program = `
+    const { getHeapSpaceStatistics } = await import('node:v8')
+    const { createMemoryGauge } = await import(${JSON.stringify(new URL('memory-gauge.ts', import.meta.url))})
+    const gauge = createMemoryGauge(${4_000 * mebibyte}, { ownsProcess: true })
+    gc({ type: 'major', flavor: 'last-resort' })
+    const [sizes, live] = [new Set(), []]
+    for (let round = 0; round < 1_000; round++) {
+      gauge.measure()
+      const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
+      sizes.add(Math.round((young.space_used_size + young.space_available_size) / ${mebibyte}))
+      live.push(new Array(10_000).fill(round))
+    }
+    console.log(...sizes)`
+  const flags = ['--expose-gc', '--input-type=module', '--eval', program]
+  const { stdout, stderr } = spawnSync(process.execPath, flags, { encoding: 'utf8' })
+  assert.match(stdout + stderr, /^[12] 16\n$/)
+})

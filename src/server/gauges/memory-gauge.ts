@@ -43,6 +43,7 @@ const usableHeapShare = 0.9
 const eagerHeapBytesMax = 256 * mebibyte
 /** Node 26 allows 32 MiB. Larger semi-spaces cost memory, and make Redis commands no faster. */
 const semiSpaceBytesMax = 16 * mebibyte
+const usualSemiSpaceFactor = 2
 
 /** What this process counts against the budget. */
 export function processMemoryBytes(): number {
@@ -71,11 +72,11 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
     growth = next
   }
   const limitsSemiSpaces = ownsProcess && !/max[-_]semi[-_]space[-_]size/.test(nodeOptions)
-  let isSemiSpaceFixed = false
-  // Stops or allows the growth of the semi-spaces. V8 reads their limit only at its start, but the factor each time.
-  const fixSemiSpace = (isFixed: boolean): void => {
-    if (isFixed !== isSemiSpaceFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`)
-    isSemiSpaceFixed = isFixed
+  let semiSpaceFactor = usualSemiSpaceFactor
+  // V8 reads the limit of the semi-spaces only at its start, but their growth factor each time.
+  const setSemiSpaceFactor = (factor: number): void => {
+    if (factor !== semiSpaceFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`)
+    semiSpaceFactor = factor
   }
   const collect = async (garbageBytes = 0): Promise<void> => {
     const execution = oldGenerationBytes() - garbageBytes <= eagerHeapBytesMax ? 'eager' : 'default'
@@ -94,7 +95,7 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
     heapBytesMax,
     measure() {
       const spaces = getHeapSpaceStatistics()
-      if (limitsSemiSpaces) fixSemiSpace(2 * semiSpaceBytes(spaces) > semiSpaceBytesMax)
+      if (limitsSemiSpaces) setSemiSpaceFactor(factorToFullSize(spaces))
       const heapBytes = oldGenerationBytes(spaces)
       const bufferBytes = getHeapStatistics().external_memory
       const ownBytes = heapBytes + bufferBytes
@@ -110,7 +111,7 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
     collect,
     stop() {
       setGrowth(usual)
-      fixSemiSpace(false)
+      setSemiSpaceFactor(usualSemiSpaceFactor)
       beginDetaching()
     },
   }
@@ -123,6 +124,14 @@ function mappingCountMax(): number {
   } catch {
     return Number.POSITIVE_INFINITY
   }
+}
+
+/**
+ * Returns the factor by which the semi-spaces reach their full size in one step. V8 shrinks them while the process is idle, and
+ * grows them only as objects survive. Few objects of a read do, so doubling would leave reads slow for a long time.
+ */
+function factorToFullSize(spaces: readonly HeapSpaceInfo[]): number {
+  return Math.max(1, Math.floor(semiSpaceBytesMax / Math.max(mebibyte, semiSpaceBytes(spaces))))
 }
 
 function semiSpaceBytes(spaces: readonly HeapSpaceInfo[]): number {
