@@ -60,8 +60,6 @@ export class SpareSlabs {
   }
 
   give(memory: Uint8Array): void {
-    // Topics pass so many bytes through buffers that the garbage collector would cost more than detaching does.
-    beginDetaching()
     if (this.#bytes + memory.length > this.#bytesMax) freeMemory(memory)
     else {
       this.#spares.push(memory)
@@ -185,6 +183,8 @@ export class RecentBatches {
 
   /** Returns memory for the batch that is added next. */
   take(size: number): Uint8Array {
+    // Topics pass so many bytes through buffers that the garbage collector would cost more than detaching does.
+    beginDetaching()
     if (size > this.#slabBytes / slabShares) return allocateMemory(size)
     let slab = this.#openSlab
     if (slab === undefined || slab.usedBytes + size > this.#slabBytes) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { freeMemory } from '../../base/util/index.ts'
-import { SpareSlabs } from '../../kafka/state/index.ts'
+import { RecentBatches } from '../../kafka/state/recent-batches.ts'
 import { LeftBuffers } from './left-buffers.ts'
 import { createMemoryGauge, processMemoryBytes } from './memory-gauge.ts'
 
@@ -28,7 +28,7 @@ test('a node in its own process detaches no buffer until its budget gets tight',
   assert.equal(detaches(), true)
 })
 
-test('a node with a small budget, an embedded node and a busy broker detach buffers', () => {
+test('a node with a small budget, an embedded node and a broker with records detach buffers', () => {
   const detachesWith = (budgetBytes: number, ownsProcess: boolean, work = (): void => undefined): boolean => {
     const gauge = createMemoryGauge(budgetBytes, { ownsProcess })
     work()
@@ -40,7 +40,7 @@ test('a node with a small budget, an embedded node and a busy broker detach buff
   assert.equal(detachesWith(500 * mebibyte, true), true)
   assert.equal(detachesWith(4_000 * mebibyte, false), true)
   assert.equal(
-    detachesWith(4_000 * mebibyte, true, () => new SpareSlabs(mebibyte).give(new Uint8Array(8))),
+    detachesWith(4_000 * mebibyte, true, () => void new RecentBatches({ recentBytesMax: mebibyte }).take(8)),
     true,
   )
 })
