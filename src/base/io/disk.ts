@@ -51,7 +51,7 @@ export interface DiskFile {
   read(position: number, target: Uint8Array): Promise<number>
   /** Writes all `parts` one after the other from `position`. Continues after a short write. */
   write(position: number, parts: readonly Uint8Array[]): Promise<void>
-  /** Makes content and size durable (fdatasync). A failure is final. */
+  /** Makes content and size durable (fdatasync). Never retry after a failure: data may be lost although the retry succeeds. */
   sync(): Promise<void>
   /** Sets the size. Added bytes are zero. */
   truncate(size: number): Promise<void>

@@ -52,7 +52,7 @@ export async function atFirstMember<Result>(
     return await Promise.any(members.map(([member, address]) => read(member, address)))
   } catch (error) {
     const errors: Error[] = error instanceof AggregateError ? error.errors : []
-    // A refusal says more than a member that is down.
+    // A member's own error tells the user more than a failed connection does.
     const refusal = errors.find((each) => !isQuorateError(each, 'connection-lost'))
     throw refusal ?? new QuorateError('connection-lost', errors.map(({ message }) => message).join('; '))
   } finally {

@@ -53,7 +53,7 @@ const retryMsMax = 1_000
 const nowhere: GroupLocation = { leader: noNode, term: 0, voters: [], learners: [], lagging: [] }
 
 /**
- * The leader and the replicas of every group, also while group 0 is down.
+ * The leader and the replicas of every group but group 0, also while that one is down.
  *
  * A node sends the groups that it leads to all others whenever they change, and retries until each has responded with its own. So
  * a cluster at rest sends nothing. Gossip would take seconds, during which clients are sent to the old leader.

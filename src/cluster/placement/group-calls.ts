@@ -18,7 +18,7 @@ const checkMs = 100
 /** A former leader gets this many checks to finish a call, which it does after a planned transfer. */
 const patientChecks = 5
 
-/** Calls to the leader of a group, from any node. */
+/** Calls to the leader of any group but group 0, from any node. */
 export class GroupCalls {
   readonly #options: GroupCallsOptions
   #isStopped = false

@@ -1,4 +1,7 @@
-/** The numbers are in the messages between nodes, so they never change. The first three go to the leader of group 0. */
+/**
+ * The numbers are in the messages between nodes, so they never change. A gap may be a number of an older release, so a new kind
+ * follows the highest. The first three go to the leader of group 0.
+ */
 export const rpcKinds = {
   renewLeases: 1,
   remainingLeases: 2,

@@ -6,7 +6,7 @@ import type { MethodId } from './envelope.ts'
  * Who serves a method, and so what calls it.
  * - `node`: the node that the caller names. See `callNode`.
  * - `voter`: any voter of the core, for a node outside it. See `CoreCalls`.
- * - `leader`: the leader of the group that the caller names. See `GroupCalls`.
+ * - `leader`: the leader of the group that the caller names, which must not be group 0. See `GroupCalls`.
  * - `core-leader`: the leader of group 0, for another member of that group. It travels in `Group.askLeader`.
  * - `controller`: the node that plans the placement. See `PlacementControl`.
  */

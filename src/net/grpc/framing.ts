@@ -23,7 +23,7 @@ export type Decompress = (bytes: Uint8Array, bytesMax: number) => Uint8Array
 
 export interface MessageLimits {
   readonly messageBytesMax: number
-  /** Undefined if the call has no `grpc-encoding`. */
+  /** Undefined unless the call's `grpc-encoding` is `gzip`. */
   readonly decompress: Decompress | undefined
 }
 

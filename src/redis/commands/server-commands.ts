@@ -5,8 +5,8 @@ import type { Args, Facts, KeyRange, Permission } from './facts.ts'
 import { countedKeys } from './presets.ts'
 
 /**
- * The record of such a command.
- * Only the role root may run it, unless it has `needs`, `parsePop`, or the flag `anyUser` or `noLogin`.
+ * The record of such a command. It needs the role root or an ACL rule that allows it (see `mayAdminister`), unless it has
+ * `needs`, `parsePop`, or the flag `anyUser` or `noLogin`.
  */
 export interface ServerCommand extends Facts {
   /** Selects the code that executes it. A `session` command uses only its connection and the state of this node. */

@@ -12,10 +12,13 @@ export interface Subcommand {
 }
 
 type SubcommandFlag =
-  /** In the ACL category `admin`. Only the role root may run the subcommand, unless it has `anyUser` too. */
+  /**
+   * In the ACL category `admin`. Unless it has `anyUser` too, it needs the role root or an ACL rule that allows it; `+@all` does
+   * not. To admit root alone, list it in `rootOnly` of `acl/command-names.ts`.
+   */
   | 'admin'
   | 'anyUser'
-  /** Only the role root may run it, although it is not in that category. */
+  /** It needs the same permission as with `admin`, although it is not in that category. */
   | 'root'
   /** CLIENT PAUSE WRITE holds it back. */
   | 'paused'

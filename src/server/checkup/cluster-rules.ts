@@ -1,4 +1,4 @@
-// The rules that compare the nodes.
+// The rules about the cluster as a whole.
 import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
 import { isOnLoopback } from './hosts.ts'
 import { aboutStops } from './stop-rules.ts'

@@ -54,7 +54,7 @@ interface MemberHealthOptions {
   readonly degradation: Pick<Degradation, 'check' | 'isolation' | 'isDiskHung' | 'isSlowerThanOthers'>
   /** On a data node, whose group 0 is private. */
   readonly dataNode?: CoreHealth | undefined
-  /** Records the time in which the leader responded. */
+  /** Records the round-trip time of an exchange of alarms with the leader. */
   roundTrip?(leader: NodeId, seconds: number): void
 }
 

@@ -129,7 +129,7 @@ export interface TopicHistory {
   readonly transactions?: readonly SentTransaction[]
   /** The partitions that members of consumer groups got. Default: none. */
   readonly generations?: readonly MemberGeneration[]
-  /** Transactions that also change keys. Default: none. */
+  /** The etcd transactions that put a key and append records. Default: none. */
   readonly linked?: readonly LinkedRecord[]
   /**
    * All values of each partition, as a consumer read them to the end when the faults were over; deleted ones as the first server
