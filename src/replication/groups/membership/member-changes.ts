@@ -305,7 +305,9 @@ export class MemberChanges {
     await waiters.wait(isDecided, { timeoutMs: 2 * storingTimeoutsMax * electionMs })
     if (raft.role !== 'leader') throw notLeaderError(raft.leader)
     if (isProven()) return
-    const missing = needed.voters.filter((id) => !hasStored(id))
+    // The wait ends at once if too many voters are silent. The others have then had no time to respond, and are not named.
+    const counts = hasMajority(needed, mayStore) ? hasStored : mayStore
+    const missing = needed.voters.filter((id) => !counts(id))
     throw noMajorityError(list, request, needed, missing)
   }
 
