@@ -1,4 +1,4 @@
-// A restore of the three nodes of `quorate cluster` that ends after the first one.
+// Restores that must not start: one that was interrupted, and one for the wrong voters.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test from 'node:test'
@@ -40,4 +40,30 @@ test('after an interrupted restore of a local cluster, no node starts empty', as
     assert.equal((await node.ended(commandMs)).code, 3)
     assert.match(node.stdout + node.stderr, /a backup was not completely restored/)
   }
+})
+
+test('a directory that was restored for one voter does not start with a list of several', async (t) => {
+  if (isLeftOut(t)) return
+  const old = await planCluster(t, 1)
+  await old.start()
+  const [backup, directory] = [join(old.directory, 'backup'), join(old.directory, 'restored')]
+  const save = startProgram(['backup', 'save', backup, '--endpoints', old.node(0).endpoint])
+  assert.equal((await save.ended(commandMs)).code, 0, save.stderr)
+  const restore = startProgram(['backup', 'restore', backup, '--data-dir', directory])
+  assert.equal((await restore.ended(commandMs)).code, 0, restore.stderr)
+  assert.match(restore.stdout, /it is the only voter/)
+
+  const [client, own, other] = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`)
+  const node = startProgram([
+    ...['--name=n1', `--data-dir=${directory}`, `--initial-cluster=n1=${own},n2=${other}`],
+    ...[
+      `--listen-peer-urls=${own}`,
+      `--initial-advertise-peer-urls=${own}`,
+      `--listen-client-urls=${client}`,
+    ],
+    ...['--listen-kafka-urls=', '--listen-redis-urls='],
+  ])
+  t.after(() => node.kill())
+  assert.equal((await node.ended(commandMs)).code, 2, node.stderr)
+  assert.match(node.stdout + node.stderr, /made for a cluster of one voter, but --initial-cluster names 2/)
 })

@@ -9,6 +9,9 @@ import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
 import { rootCredentials } from '../shared/passwords.ts'
 import { setAside } from './old-cluster.ts'
 
+const onlyVoter =
+  'it is the only voter: for several, restore with --name and --initial-cluster on each machine\n'
+
 const text = { type: 'string' } as const
 /** These flags mean the same as for a node. */
 const memberFlags = [
@@ -50,7 +53,7 @@ export async function restoreByFlags(
   const names = config.initialCluster.map(({ name }) => name)
   // Restores with different lists of voters all succeed but create different clusters, so the user has to compare the ids.
   const voters =
-    names.length > 1 ? `its voters are ${names.join(', ')}: each must show this cluster id\n` : ''
+    names.length > 1 ? `its voters are ${names.join(', ')}: each must show this cluster id\n` : onlyVoter
   print(`restored revision ${revision} into ${config.dataDirectory}, for ${member}\n${voters}`)
 }
 

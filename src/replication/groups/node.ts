@@ -71,6 +71,7 @@ import {
   openNodeStore,
   recordCleanClose,
   recoverGroup,
+  refuseRestoredAlone,
   watchStore,
 } from './recovery/index.ts'
 import { type GroupBasics, limitsOf, ReplicatedGroup } from './replica/index.ts'
@@ -372,6 +373,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ended: (error) => this.#fail(error),
     })
     this.#group = group
+    if (restore.end.index > 0 && !isStateLost)
+      refuseRestoredAlone(this.#options, this.#identity, group.raftView.configuration.context)
     const isOutsideCore = this.#identity.isOutsideCore === true
     this.#damage = new DamageWatch({
       ...this.#options,

@@ -53,6 +53,26 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
 }
 
 /**
+ * Refuses the first start of a directory that was restored for one voter, if the flags name several. Each of those machines would
+ * otherwise serve its copy as a cluster of its own. `newestList` is the member list at the end of the log.
+ * Error: `flag-invalid`.
+ */
+export function refuseRestoredAlone(
+  { dataDirectory, initialCluster }: Pick<NodeOptions<unknown>, 'dataDirectory' | 'initialCluster'>,
+  identity: Identity,
+  newestList: Uint8Array,
+): void {
+  if (initialCluster.length < 2 || identity.isJoined || identity.isOutsideCore === true) return
+  if (decodeMemberList(identity.members).members.length > 1) return
+  // A member publishes the id of its directory at its first start.
+  if (decodeMemberList(newestList).members.some(({ directoryId }) => directoryId !== 0n)) return
+  const facts = `${dataDirectory} was made for a cluster of one voter, but --initial-cluster names ${initialCluster.length}`
+  const advice =
+    'Restore again with the same --name and --initial-cluster as here, or start alone and add the voters'
+  throw new QuorateError('flag-invalid', `${facts}. ${advice}`)
+}
+
+/**
  * Joins as a data member with an id that a mark keeps across restarts. After a lost response, the next start must ask with the
  * same id: the cluster would refuse a new one, because the first holds the peer URL.
  */

@@ -13,7 +13,7 @@
 export { DamageWatch, type NodeDamage } from './damage-watch.ts'
 export { Defragmenter } from './defragmenter.ts'
 export type { DefragmentingBackend } from './defragmenting-backend.ts'
-export { establishIdentity } from './establish-identity.ts'
+export { establishIdentity, refuseRestoredAlone } from './establish-identity.ts'
 export { listenForFormerMembers, noteGrowth } from './lone-start.ts'
 export { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'
 export { liveKeysOf, openNodeStore, recordCleanClose } from './open-store.ts'
