@@ -67,3 +67,14 @@ test('a directory that was restored for one voter does not start with a list of 
   assert.equal((await node.ended(commandMs)).code, 2, node.stderr)
   assert.match(node.stdout + node.stderr, /made for a cluster of one voter, but --initial-cluster names 2/)
 })
+
+test('a single voter that has run still starts with a list of several, as it gets while its cluster grows', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 1)
+  await cluster.start()
+  const node = cluster.node(0)
+  await node.end('SIGKILL')
+  const [port] = await freePorts(1)
+  node.flags = [...node.flags, `--initial-cluster=${node.name}=${node.peerUrl},next=http://127.0.0.1:${port}`]
+  await assert.doesNotReject(node.startReady())
+})
