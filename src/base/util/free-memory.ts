@@ -1,5 +1,5 @@
 // Only detaching a buffer frees it at once. But after the first detach in a thread, V8 checks the buffer at every access to any
-// typed array, for good, and a Redis command takes a tenth longer. So a process may postpone the first detach until it pays.
+// typed array, for good, and a Redis command takes up to a tenth longer. So a process may postpone the first detach.
 
 let isDetaching = true
 let leftBytes = 0
