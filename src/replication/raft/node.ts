@@ -8,6 +8,7 @@ import {
   type EntryId,
   type EntryKind,
   entryKind,
+  type LostEnd,
   type Message,
   type PeerProgress,
   type ProposeResult,
@@ -15,6 +16,7 @@ import {
   type RaftOptions,
   type RaftRestore,
   type Ready,
+  type SnapshotMetadata,
   type StorageOperation,
 } from './contract.ts'
 import { type Core, createCore, createOutbox, deliverableIndex, type Leadership, send } from './core.ts'
@@ -92,58 +94,128 @@ export function startCore(options: RaftOptions, restore: RaftRestore): Core {
 
 /** The interface of a Raft node over its state. All of the state is in `core`. */
 export function raftFromCore(core: Core): RaftNode {
-  const actions: Omit<RaftNode, keyof CoreView> = {
-    endAt: (index) => core.log.endAt(index),
-    tick: (options) => {
-      tick(core, options?.isPatient === true)
-      advance(core)
-    },
-    step: (message) => {
-      step(core, message)
-      advance(core)
-    },
-    propose: (payloads) => propose(core, entryKind.command, payloads),
-    proposeNoop: () => propose(core, entryKind.noop, [new Uint8Array(0)]),
-    proposeConfiguration: (change) => proposeConfiguration(core, change),
-    readIndex: (request) => requestReadIndex(core, request),
-    transferLeadership: (to) => transferLeadership(core, to),
-    resign: () => resign(core),
-    storageCompleted: (sequence) => {
-      const messages = storageCompleted(core, sequence)
-      advance(core)
-      return messages
-    },
-    entriesRead: (read) => {
-      if (read.to === core.id) takeEntriesRead(core, read.entries)
-      else if (core.leadership !== undefined) sendEntriesRead(core, core.leadership, read)
-    },
-    snapshotReceived: (snapshot) => {
-      if (core.role === 'leader') return
-      handleSnapshotReceived(core, snapshot)
-      advance(core)
-    },
-    snapshotSent: (to, result, end) => {
-      if (core.leadership !== undefined) handleSnapshotSent(core.leadership, { to, result, end })
-    },
-    peerUnreachable: (id) => {
-      if (core.leadership !== undefined) handleUnreachable(core, core.leadership, id)
-    },
-    peerDisconnected: (id) => handleDisconnected(core, id),
-    peerDown: (id) => handleDown(core, id),
-    applied: (index) => applied(core, index),
-    stateLost: () => handleStateLost(core),
-    forget: () => forget(core),
-    boundLoss: (end) => {
-      boundLoss(core, end)
-      advance(core)
-    },
-    force: (voters, term) => force(core, voters, term),
-    released: (base) => released(core, base),
-    hasReady: () => hasReady(core),
-    ready: () => takeReady(core),
-    progress: () => progressOf(core.leadership),
+  return new Raft(core)
+}
+
+/** It is a class, because V8 keeps an object with so many assigned functions as a slow dictionary. */
+class Raft extends CoreView implements RaftNode {
+  readonly #core: Core
+
+  constructor(core: Core) {
+    super(core)
+    this.#core = core
   }
-  return Object.assign(new CoreView(core), actions)
+
+  endAt(index: number): EntryId | undefined {
+    return this.#core.log.endAt(index)
+  }
+
+  tick(options?: { readonly isPatient: boolean }): void {
+    tick(this.#core, options?.isPatient === true)
+    advance(this.#core)
+  }
+
+  step(message: Message): void {
+    step(this.#core, message)
+    advance(this.#core)
+  }
+
+  propose(payloads: readonly Uint8Array[]): ProposeResult {
+    return propose(this.#core, entryKind.command, payloads)
+  }
+
+  proposeNoop(): ProposeResult {
+    return propose(this.#core, entryKind.noop, [new Uint8Array(0)])
+  }
+
+  proposeConfiguration(change: ConfigurationChange): ProposeResult {
+    return proposeConfiguration(this.#core, change)
+  }
+
+  readIndex(request: number): void {
+    requestReadIndex(this.#core, request)
+  }
+
+  transferLeadership(to: NodeId): ProposeResult {
+    return transferLeadership(this.#core, to)
+  }
+
+  resign(): void {
+    resign(this.#core)
+  }
+
+  storageCompleted(sequence: number): readonly Message[] {
+    const messages = storageCompleted(this.#core, sequence)
+    advance(this.#core)
+    return messages
+  }
+
+  entriesRead(read: { to: NodeId; entries: readonly Entry[]; previous: EntryId | undefined }): void {
+    const core = this.#core
+    if (read.to === core.id) takeEntriesRead(core, read.entries)
+    else if (core.leadership !== undefined) sendEntriesRead(core, core.leadership, read)
+  }
+
+  snapshotReceived(snapshot: SnapshotMetadata): void {
+    if (this.#core.role === 'leader') return
+    handleSnapshotReceived(this.#core, snapshot)
+    advance(this.#core)
+  }
+
+  snapshotSent(to: NodeId, result: 'delivered' | 'failed', end: EntryId): void {
+    const { leadership } = this.#core
+    if (leadership !== undefined) handleSnapshotSent(leadership, { to, result, end })
+  }
+
+  peerUnreachable(id: NodeId): void {
+    const { leadership } = this.#core
+    if (leadership !== undefined) handleUnreachable(this.#core, leadership, id)
+  }
+
+  peerDisconnected(id: NodeId): void {
+    handleDisconnected(this.#core, id)
+  }
+
+  peerDown(id: NodeId): void {
+    handleDown(this.#core, id)
+  }
+
+  applied(index: number): void {
+    applied(this.#core, index)
+  }
+
+  stateLost(): void {
+    handleStateLost(this.#core)
+  }
+
+  forget(): void {
+    forget(this.#core)
+  }
+
+  boundLoss(end: LostEnd): void {
+    boundLoss(this.#core, end)
+    advance(this.#core)
+  }
+
+  force(voters: readonly NodeId[], term: number): void {
+    force(this.#core, voters, term)
+  }
+
+  released(base: EntryId): void {
+    released(this.#core, base)
+  }
+
+  hasReady(): boolean {
+    return hasReady(this.#core)
+  }
+
+  ready(): Ready {
+    return takeReady(this.#core)
+  }
+
+  progress(): ReadonlyMap<NodeId, PeerProgress> {
+    return progressOf(this.#core.leadership)
+  }
 }
 
 function tick(core: Core, isPatient: boolean): void {
