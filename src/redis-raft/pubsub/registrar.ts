@@ -63,7 +63,7 @@ export class Registrar {
 
   changed(kind: SubscriptionKind, name: string): void {
     this.#changeCount++
-    if (!this.#hasOtherLeader) return
+    if (!this.#hasOtherLeader()) return
     this.#changed.add(`${subscriptionKinds.indexOf(kind)}${name}`)
     if (this.#changed.size > waitingCountMax) this.#beginAgain()
     this.#wake()
@@ -84,7 +84,7 @@ export class Registrar {
     })
   }
 
-  get #hasOtherLeader(): boolean {
+  #hasOtherLeader(): boolean {
     return this.#leadership.leader !== 0n && this.#leadership.leader !== this.#options.self
   }
 
@@ -95,7 +95,7 @@ export class Registrar {
   }
 
   #wake(): void {
-    if (this.#isSending || !this.#hasOtherLeader) return
+    if (this.#isSending || !this.#hasOtherLeader()) return
     this.#isSending = true
     void this.#send(this.#loop)
   }

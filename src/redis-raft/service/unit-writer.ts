@@ -121,21 +121,21 @@ export class UnitWriter {
   }
 
   get unitCount(): number {
-    return Number(this.#inFlight !== undefined) + Number(this.#hasChanges)
+    return Number(this.#inFlight !== undefined) + Number(this.#hasChanges())
   }
 
   get inFlight(): CommitUnit | undefined {
     return this.#inFlight
   }
 
-  get #hasChanges(): boolean {
+  #hasChanges(): boolean {
     // Calls may wait for changes that a script has undone since.
     return this.#options.dataset.isDirty || this.#open.items.length > 0 || this.#open.waitingCount > 0
   }
 
   /** Makes sure that the open unit will be written, and returns it. Returns undefined if there are no changes to write. */
   flush(): CommitUnit | undefined {
-    if (!this.#hasChanges) return undefined
+    if (!this.#hasChanges()) return undefined
     if (!this.#isWriting) void this.#write()
     return this.#open
   }
@@ -190,7 +190,7 @@ export class UnitWriter {
 
   async #write(): Promise<void> {
     this.#isWriting = true
-    while (!this.#isEnded && this.#hasChanges) {
+    while (!this.#isEnded && this.#hasChanges()) {
       await this.#gather()
       let parts: Iterable<Uint8Array> = []
       this.#isBehindCommand = true
@@ -210,7 +210,7 @@ export class UnitWriter {
   async #gather(): Promise<void> {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + gatherMsMax
-    for (let before = -1; this.#open.waitingCount > before && !this.#isGathered;) {
+    for (let before = -1; this.#open.waitingCount > before && !this.#isGathered();) {
       before = this.#open.waitingCount
       await time.yieldTurn()
       if (time.monotonicMs() >= untilMs) return
@@ -218,7 +218,7 @@ export class UnitWriter {
   }
 
   /** Whether the open unit is large enough to write. The disk can then work while the next calls run. */
-  get #isGathered(): boolean {
+  #isGathered(): boolean {
     const changeCount = this.#options.dataset.changeCount - this.#sealedChangeCount
     return Math.max(this.#open.waitingCount, changeCount) >= gatheredCountMax
   }

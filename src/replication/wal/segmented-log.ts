@@ -248,7 +248,7 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   get newest(): Segment {
-    return this.#newest
+    return this.#newest()
   }
 
   get bytes(): number {
@@ -256,7 +256,7 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   get freeBytes(): number {
-    return this.#newest.size - this.#newest.end
+    return this.#newest().size - this.#newest().end
   }
 
   async createFirst(): Promise<void> {
@@ -267,7 +267,7 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   async openNewest(): Promise<void> {
-    this.#file = await this.#disk.open(this.#newest.path, { create: false, durableWrites: true })
+    this.#file = await this.#disk.open(this.#newest().path, { create: false, durableWrites: true })
   }
 
   async readPreamble(segment: Segment): Promise<Uint8Array> {
@@ -285,12 +285,12 @@ class FileSegmentedLog implements SegmentedLog {
 
   async rewriteTail(places: { durableEnd: number; end: number; dirtyEnd: number }): Promise<void> {
     const { durableEnd, end, dirtyEnd } = places
-    const segment = this.#newest
+    const segment = this.#newest()
     assert(
       segment.start <= durableEnd && durableEnd <= end && end <= segment.size,
       'durableEnd, end and dirtyEnd are in order',
     )
-    const file = this.#writable
+    const file = this.#writable()
     const chunk = new Uint8Array(Math.min(chunkBytes, end - durableEnd))
     for (let position = durableEnd; position < end; position += chunk.length) {
       const part = chunk.subarray(0, Math.min(chunk.length, end - position))
@@ -303,25 +303,25 @@ class FileSegmentedLog implements SegmentedLog {
   }
 
   async append(parts: readonly Uint8Array[], size: number): Promise<void> {
-    const segment = this.#newest
+    const segment = this.#newest()
     assert(size <= this.freeBytes, 'an append fits into the segment')
     const position = segment.end
     if (this.#dirtyEnd > position) await this.#zero(position, this.#dirtyEnd)
     this.#dirtyEnd = position + size
-    await this.#writable.write(position, parts)
+    await this.#writable().write(position, parts)
     this.#dirtyEnd = 0
     segment.end = position + size
     if (this.#spare === undefined && 2 * segment.end > segment.size) this.#spare = this.#prepareSpare()
   }
 
   async roll(preamble: Uint8Array, contentBytesMin: number): Promise<void> {
-    const previous = this.#newest
+    const previous = this.#newest()
     const place = {
       sequence: previous.sequence + 1,
       previousChecksum: previous.checksum,
       previousEnd: previous.end,
     }
-    await this.#create({ ...place, preamble }, { usualSize: this.#nextSize, contentBytesMin })
+    await this.#create({ ...place, preamble }, { usualSize: this.#nextSize(), contentBytesMin })
   }
 
   removeBefore(sequence: number): void {
@@ -343,15 +343,15 @@ class FileSegmentedLog implements SegmentedLog {
     this.#file = undefined
   }
 
-  get #newest(): MutableSegment {
+  #newest(): MutableSegment {
     return present(this.#segments.at(-1), 'an open log has a segment')
   }
 
-  get #nextSize(): number {
-    return Math.min(this.#options.segmentBytesMax, segmentGrowth * this.#newest.size)
+  #nextSize(): number {
+    return Math.min(this.#options.segmentBytesMax, segmentGrowth * this.#newest().size)
   }
 
-  get #writable(): DiskFile {
+  #writable(): DiskFile {
     return present(this.#file, 'the newest segment is open')
   }
 
@@ -406,7 +406,7 @@ class FileSegmentedLog implements SegmentedLog {
 
   async #prepareSpare(): Promise<Unfinished | Error> {
     try {
-      return await this.#createUnfinished(this.#nextSize, 0)
+      return await this.#createUnfinished(this.#nextSize(), 0)
     } catch (error) {
       if (!(error instanceof Error)) throw error
       this.#options.logger.log('warn', 'segment-spare-failed', { error: error.message })
@@ -454,7 +454,7 @@ class FileSegmentedLog implements SegmentedLog {
       for (let at = position; at < chunkEnd; at += zeros.length) {
         parts.push(zeros.subarray(0, Math.min(zeros.length, chunkEnd - at)))
       }
-      await this.#writable.write(position, parts)
+      await this.#writable().write(position, parts)
       position = chunkEnd
     }
   }

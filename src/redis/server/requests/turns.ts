@@ -41,7 +41,7 @@ export class Turns {
 
   /** Runs the task now, or after those that wait. A task that is already waiting keeps its place. */
   take(task: Task): void {
-    if (this.#isBusy) this.#waiting.add(task)
+    if (this.#isBusy()) this.#waiting.add(task)
     else this.#runFirst(task)
     this.noteRequest()
   }
@@ -77,7 +77,7 @@ export class Turns {
     method: 'run' | 'runIsolated',
   ): Result | Promise<Awaited<Result>> {
     const task = (): Result | Promise<Awaited<Result>> => this[method](work)
-    if (!this.#isBusy) return this.#runFirst(task)
+    if (!this.#isBusy()) return this.#runFirst(task)
     return new Promise((resolve, reject) => this.#begun.push(() => settle(task, { resolve, reject })))
   }
 
@@ -114,7 +114,7 @@ export class Turns {
     this.pausedFor = undefined
   }
 
-  get #isBusy(): boolean {
+  #isBusy(): boolean {
     return this.#isInTask || this.#isDraining
   }
 

@@ -87,7 +87,7 @@ export class Applier<Result> {
 
   /** The next slice can apply something. */
   get hasWork(): boolean {
-    return this.#committed.size > 0 && !this.#isHeld
+    return this.#committed.size > 0 && !this.#isHeld()
   }
 
   /** Undefined unless a command is paused. Resolves when it has ended or was abandoned. */
@@ -112,7 +112,7 @@ export class Applier<Result> {
     let endMs = startMs
     let done = 0
     for (let entry = this.#committed.peek(); entry !== undefined; entry = this.#committed.peek()) {
-      if (this.#isHeld) break
+      if (this.#isHeld()) break
       if (done > 0 && (maybe?.('apply-slice-short') || endMs - startMs >= applyLeftMs)) break
       const isApplied = this.#applyUnlessDamaged(entry, endMs)
       endMs = time.monotonicMs()
@@ -151,7 +151,7 @@ export class Applier<Result> {
    * Whether applying must wait, because the state is damaged or the store is too far behind. A paused command never waits for the
    * store, which cannot take its changes before it has ended.
    */
-  get #isHeld(): boolean {
+  #isHeld(): boolean {
     if (this.#options.comparison.isDamaged) return true
     if (this.#running !== undefined) return false
     const { machine, limits } = this.#options

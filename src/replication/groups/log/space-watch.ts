@@ -40,7 +40,7 @@ export class SpaceWatch {
   }
 
   get isOutOfSpace(): boolean {
-    return this.#spareBytes < 0 && this.#isDispensable
+    return this.#spareBytes() < 0 && this.#isDispensable()
   }
 
   /**
@@ -53,9 +53,9 @@ export class SpaceWatch {
     const { entries, previous, commit } = request
     if (entries.length === 0) return request
     if (this.isOutOfSpace) return undefined
-    if (commit <= previous.index || !this.#isDispensable) return request
+    if (commit <= previous.index || !this.#isDispensable()) return request
     const { recentWrites } = this.#options.disk
-    const spareBytes = this.#spareBytes
+    const spareBytes = this.#spareBytes()
     let count = 0
     for (const { payload } of entries) {
       if (recentWrites.bytes > spareBytes) break
@@ -84,7 +84,7 @@ export class SpaceWatch {
     return this.#discarding
   }
 
-  get #spareBytes(): number {
+  #spareBytes(): number {
     const { disk, protocol } = this.#options
     const { measured } = disk
     return measured === undefined
@@ -92,7 +92,7 @@ export class SpaceWatch {
       : measured.freeBytes - measured.keptBytes[protocol]
   }
 
-  get #isDispensable(): boolean {
+  #isDispensable(): boolean {
     const { disk, raft } = this.#options
     const withRoom = disk.measured?.peersWithRoom ?? []
     // A new replica has no configuration until its first entries arrive.

@@ -64,12 +64,12 @@ export class StorageQueue {
 
   /** A snapshot waits to be installed, or is being installed. */
   get hasInstall(): boolean {
-    return this.#installs.length > 0
+    return this.#installs().length > 0
   }
 
   /** Whether the file of the snapshot that ends at `index` is still needed for an install. */
   awaits(index: number): boolean {
-    return this.#installs.some(({ snapshot }) => snapshot.end.index === index)
+    return this.#installs().some(({ snapshot }) => snapshot.end.index === index)
   }
 
   push(operation: StorageOperation): void {
@@ -112,7 +112,7 @@ export class StorageQueue {
     await this.#install
   }
 
-  get #installs(): InstallOperation[] {
+  #installs(): InstallOperation[] {
     const waiting = this.#queue.filter((operation) => operation.kind === 'install')
     return this.#installing === undefined ? waiting : [this.#installing, ...waiting]
   }

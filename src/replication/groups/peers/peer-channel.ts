@@ -314,7 +314,7 @@ export class PeerChannel {
     this.#pinger = time.startTimer(intervals * pingIntervalMs, () => {
       const isQuiet =
         this.#isOpen && mayRest?.() === true && time.monotonicMs() - this.#lastUsedMs > pingIntervalMs
-      if (this.#isUnused) this.#options.onUnused?.()
+      if (this.#isUnused()) this.#options.onUnused?.()
       else if (isQuiet && intervals === 1 && this.#silentIntervals === 0) this.#schedulePing(restingIntervals)
       else if (this.#silentIntervals >= 4) this.#lost('the peer sends nothing')
       else this.#ping()
@@ -328,7 +328,7 @@ export class PeerChannel {
     if (this.#silentIntervals === 2) this.#options.onSilent?.()
   }
 
-  get #isUnused(): boolean {
+  #isUnused(): boolean {
     const { time, unusedMsMax = Number.POSITIVE_INFINITY } = this.#options
     return time.monotonicMs() - this.#lastUsedMs > unusedMsMax
   }
@@ -341,7 +341,7 @@ export class PeerChannel {
     if (!wasOpen) {
       this.#failedDialCount++
       this.#options.onDialFailed(reason)
-      if (this.#isUnused) {
+      if (this.#isUnused()) {
         this.#options.onUnused?.()
         return
       }

@@ -151,7 +151,7 @@ export class Peers {
     this.#contact = new ContactWatch({
       time: options.node.time,
       tickMs: options.node.limits.tickMs,
-      pingIntervalMs: this.#pingIntervalMs,
+      pingIntervalMs: this.#pingIntervalMs(),
       sharesMachine: options.node.peerUrls.map(parseAddress).every(isLoopback),
       quorums: () => this.#quorums(),
       hasPeers: () => this.#channels.size > 0,
@@ -177,7 +177,7 @@ export class Peers {
       directoryId,
       messageBytesMax,
       helloTimeoutMs,
-      idleTimeoutMs: 10 * this.#electionMs,
+      idleTimeoutMs: 10 * this.#electionMs(),
       refusalOf: (hello) => this.#refusalOf(hello),
       onAccepted: (hello) => this.#accepted(hello),
       onPing: (from) => this.#contact.pinged(from),
@@ -340,11 +340,11 @@ export class Peers {
       yield { group: 0, voters: this.outside.members.flatMap(({ id, isInCore }) => (isInCore ? id : [])) }
   }
 
-  get #pingIntervalMs(): number {
-    return this.#electionMs / 2
+  #pingIntervalMs(): number {
+    return this.#electionMs() / 2
   }
 
-  get #electionMs(): number {
+  #electionMs(): number {
     const { tickMs, electionTicks } = this.#options.node.limits
     return tickMs * electionTicks
   }
@@ -386,8 +386,8 @@ export class Peers {
       peer: id,
       addresses: () => this.#addressesOf(id),
       hello: () => ({ clusterId, from: nodeId, directoryId, peerUrls: this.#ownUrls() }),
-      connectTimeoutMs: this.#electionMs,
-      pingIntervalMs: this.#pingIntervalMs,
+      connectTimeoutMs: this.#electionMs(),
+      pingIntervalMs: this.#pingIntervalMs(),
       queueBytesMax,
       unusedMsMax,
       mayRest: () => this.#outsideMember(id)?.isStanding === true,
@@ -492,7 +492,7 @@ export class Peers {
     const nowMs = node.time.monotonicMs()
     if (this.#source !== undefined && this.#source.leader !== noNode) this.#refusedSinceMs = undefined
     else this.#refusedSinceMs ??= nowMs
-    return this.#refusedSinceMs !== undefined && nowMs - this.#refusedSinceMs >= 2 * this.#electionMs
+    return this.#refusedSinceMs !== undefined && nowMs - this.#refusedSinceMs >= 2 * this.#electionMs()
   }
 
   // ---- incoming connections ---------------------------------------------------------------------------------------
@@ -566,7 +566,7 @@ export class Peers {
     // A founder that has never had a leader cannot read the members. It says so, because the asking node may be the second
     // founder that it needs for a majority.
     if (source.term === 0 && !isJoined) return { plannedClusterId: clusterId }
-    await source.readBarrier({ timeoutMs: this.#electionMs })
+    await source.readBarrier({ timeoutMs: this.#electionMs() })
     const members = source.appliedMembers
     const member = findByUrls(members, request.peerUrls)
     if (member !== undefined) return { clusterId, nodeId: member.id, members: encodeMemberList(members) }

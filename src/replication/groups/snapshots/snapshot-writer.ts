@@ -186,12 +186,12 @@ export class SnapshotWriter<Result> {
     const newestIndex = snapshots.list()[0]?.mark.end.index ?? 0
     if (this.#options.needsLog(newestIndex) && !this.#givesUpLearners(newestIndex)) return
     const logsMax = raft.applyLag > applyLagMax ? catchUpLogsMax : 1
-    if (!isChosen && !isPinning && this.#logBytesSinceLast <= logsMax * this.#logBytesMax) return
+    if (!isChosen && !isPinning && this.#logBytesSinceLast() <= logsMax * this.#logBytesMax()) return
     const { freeBytes = Number.POSITIVE_INFINITY } = this.#options.host.disk?.measured ?? {}
-    if (this.#nextBytes <= freeBytes) this.start()
+    if (this.#nextBytes() <= freeBytes) this.start()
     else if (this.#giveUpOlder())
       this.#options.logger.log('warn', 'snapshot-postponed', {
-        neededBytes: Math.round(this.#nextBytes),
+        neededBytes: Math.round(this.#nextBytes()),
         freeBytes,
       })
   }
@@ -200,7 +200,7 @@ export class SnapshotWriter<Result> {
   hasRoomFor(sizeBytes: number): boolean {
     const { host, condition } = this.#options
     const fits = sizeBytes <= (host.disk?.measured?.freeBytes ?? 0)
-    return fits && (condition.phase === 'lost' || hasShrunk(this.#nextBytes, sizeBytes))
+    return fits && (condition.phase === 'lost' || hasShrunk(this.#nextBytes(), sizeBytes))
   }
 
   /**
@@ -239,13 +239,13 @@ export class SnapshotWriter<Result> {
     return { fileBytes: file.sizeBytes, stateBytes: this.#stateBytesOf.get(file) ?? file.sizeBytes }
   }
 
-  get #nextBytes(): number {
+  #nextBytes(): number {
     const [newest] = this.#options.snapshots.list()
     if (this.#stateBytes === undefined) return newest?.sizeBytes ?? 0
     return nextSnapshotBytes(
       newest && this.#kept(newest),
       this.#stateBytes,
-      this.#unsavedLogBytes + this.#logBytesSinceLast,
+      this.#unsavedLogBytes + this.#logBytesSinceLast(),
     )
   }
 
@@ -296,7 +296,7 @@ export class SnapshotWriter<Result> {
 
   #givesUpLearners(index: number): boolean {
     const { host, isOnlyForLearners } = this.#options
-    const keptBytesMax = learnerLogsMax * this.#pinnedBytesMax
+    const keptBytesMax = learnerLogsMax * this.#pinnedBytesMax()
     return host.appliedBytes - this.#bytesOfAllAtLast > keptBytesMax && isOnlyForLearners?.(index) === true
   }
 
@@ -323,7 +323,7 @@ export class SnapshotWriter<Result> {
     if (condition.phase === 'serving' && condition.lossCount === lossCount) await this.#release(1)
   }
 
-  get #logBytesSinceLast(): number {
+  #logBytesSinceLast(): number {
     return this.#inheritedBytes + this.#options.applier.appliedBytes - this.#bytesAtLast
   }
 
@@ -331,7 +331,7 @@ export class SnapshotWriter<Result> {
    * The size of the log at which a snapshot is due. It is based on the last snapshot and not on the current state, which may grow
    * as fast as the log, so that the log would never exceed it.
    */
-  get #logBytesMax(): number {
+  #logBytesMax(): number {
     const { limits, snapshots, host } = this.#options
     const { freeBytes = Number.POSITIVE_INFINITY } = host.disk?.measured ?? {}
     return logBytesBetweenSnapshots(limits, snapshots.list()[0]?.sizeBytes ?? 0, freeBytes)
@@ -345,15 +345,15 @@ export class SnapshotWriter<Result> {
   #isPinning(): boolean {
     const { host, applier } = this.#options
     const ofOthers = host.appliedBytes - this.#bytesOfAllAtLast - (applier.appliedBytes - this.#bytesAtLast)
-    return this.#inheritedBytes + ofOthers > this.#pinnedBytesMax
+    return this.#inheritedBytes + ofOthers > this.#pinnedBytesMax()
   }
 
   /**
    * How much log this group may pin before it writes a snapshot. All quiet groups pin the same files, and their snapshots
    * together must not cost more than the log that they release.
    */
-  get #pinnedBytesMax(): number {
-    return Math.max(this.#logBytesMax, this.#options.host.snapshotCost ?? 0)
+  #pinnedBytesMax(): number {
+    return Math.max(this.#logBytesMax(), this.#options.host.snapshotCost ?? 0)
   }
 
   /**
@@ -363,7 +363,7 @@ export class SnapshotWriter<Result> {
   #owesSnapshot(): boolean {
     const { host, log } = this.#options
     const { shortenings = 0 } = host
-    if (shortenings > this.#shortenings && snapshotsKept * this.#nextBytes < log.gauges.bytes) {
+    if (shortenings > this.#shortenings && snapshotsKept * this.#nextBytes() < log.gauges.bytes) {
       this.#shortenings = shortenings
       this.#snapshotsOwed = snapshotsKept
     }
@@ -471,7 +471,7 @@ export class SnapshotWriter<Result> {
     const { source, mark } = await this.openCut()
     const startMs = time.monotonicMs()
     const lossCount = this.#options.condition.lossCount
-    this.#unsavedLogBytes += this.#logBytesSinceLast
+    this.#unsavedLogBytes += this.#logBytesSinceLast()
     this.#startCounting()
     const stateBytes = this.#stateBytesNow()
     this.#stateBytes = stateBytes
