@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import type { Logger } from '../../src/base/io/index.ts'
 import { trustIntermediates } from '../../src/base/platform/certificate-trust.ts'
-import { inlineMore } from '../../src/base/platform/compiler.ts'
+import { tuneCompiler } from '../../src/base/platform/compiler.ts'
 import { descriptorOf, noDescriptor } from '../../src/base/platform/direct-writes.ts'
 import { shareReads } from '../../src/base/platform/shared-reads.ts'
 import { createMemoryGauge } from '../../src/server/gauges/memory-gauge.ts'
@@ -24,7 +24,7 @@ await once(socket.resume(), 'close')
 assert.equal(received.join(''), 'ping')
 
 // V8 reports an unknown flag on standard error.
-inlineMore()
+tuneCompiler()
 const gauge = createMemoryGauge(1, { ownsProcess: true })
 gauge.measure()
 await gauge.collect()

@@ -23,7 +23,7 @@
  */
 export type { CertificateOptions, KeyPair } from '../x509/index.ts'
 export { createCertificate, isValidFor } from './certificate.ts'
-export { inlineMore } from './compiler.ts'
+export { tuneCompiler } from './compiler.ts'
 export { createNodeDatagrams } from './datagrams.ts'
 export { ballastName, type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
 export { confirmOwnership, createNodeDisk } from './disk.ts'

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net'
-import { inlineMore } from '../../base/platform/index.ts'
+import { tuneCompiler } from '../../base/platform/index.ts'
 import { printMessage } from '../../base/terminal/index.ts'
 import { messageOf } from '../../base/util/index.ts'
 import {
@@ -49,7 +49,7 @@ export async function runServer(
   for (const note of config.notes) environment.logger.log('warn', 'configuration-note', { note })
   server = await startServer(config, { failed: fail }, { ...environment, ownsProcess: true })
   // This comes after the start, because V8 refuses its cached code once a flag has changed.
-  inlineMore()
+  tuneCompiler()
   return server
 }
 
