@@ -50,6 +50,8 @@ export interface Connection {
   write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean
   /** Like `write`, for a Latin-1 string. A short string needs no buffer of its own, and may be held until the end of the turn. */
   writeLatin1?(text: string): boolean
+  /** Like `write`, but the caller may change the bytes as soon as it returns. */
+  writeBorrowed?(bytes: Uint8Array): boolean
   /** Bytes queued and not yet accepted by the network. */
   readonly bufferedBytes: number
   /** Pauses and resumes `onData`, to apply back-pressure to the sender. */

@@ -2,6 +2,7 @@
 // block, so a plain write to its file descriptor takes what fits into the kernel's buffer, and the stream gets only the rest.
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { copyBytes } from '../util/index.ts'
 
 interface Internals {
   readonly encrypted?: boolean
@@ -22,15 +23,23 @@ export function descriptorOf(socket: Socket): number {
  * may belong to another file.
  */
 export function writeText(socket: Socket, descriptor: number, text: string): boolean {
-  const writtenSize =
-    descriptor === noDescriptor || socket.writableLength > 0 ? 0 : writeAtOnce(descriptor, text)
+  const writtenSize = writeAtOnce(socket, descriptor, text)
   return writtenSize === text.length || socket.write(text.slice(writtenSize), 'latin1')
 }
 
-/** Returns how many characters the kernel has taken. */
-function writeAtOnce(descriptor: number, text: string): number {
+/** Like `writeText`, for bytes. It copies those that the kernel does not take at once. */
+export function writeBorrowed(socket: Socket, descriptor: number, bytes: Uint8Array): boolean {
+  const writtenSize = writeAtOnce(socket, descriptor, bytes)
+  return writtenSize === bytes.length || socket.write(copyBytes(bytes.subarray(writtenSize)))
+}
+
+/** Returns how many bytes the kernel has taken. */
+function writeAtOnce(socket: Socket, descriptor: number, data: string | Uint8Array): number {
+  if (descriptor === noDescriptor || socket.writableLength > 0) return 0
   try {
-    return writeSync(descriptor, text, null, 'latin1')
+    return typeof data === 'string'
+      ? writeSync(descriptor, data, null, 'latin1')
+      : writeSync(descriptor, data)
   } catch {
     // The stream tries again: it waits if the buffer is full, and reports any other error.
     return 0

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect as connectSocket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import type { Connection, ConnectionHandlers, Listener, LogFields, Logger } from '../io/index.ts'
-import { isQuorateError, latin1FromBytes } from '../util/index.ts'
+import { bytesFromLatin1, isQuorateError, latin1FromBytes } from '../util/index.ts'
 import { gatherRead } from './gathered-reads.ts'
 import { createNodeNetwork } from './index.ts'
 
@@ -244,14 +244,18 @@ for (const ending of ['end', 'destroy'] as const) {
   })
 }
 
-test('texts that are written directly keep their order and all their bytes when the reader falls behind', async (t) => {
+test('texts and borrowed bytes that are written directly keep their order and all their bytes when the reader falls behind', async (t) => {
   const { client, server } = await pair(t)
   observe(server, { borrowsData: true })
   let sent = ''
   const send = (): void => {
     const text = `${sent.length}\xff`.repeat(9_000)
+    const borrowed = bytesFromLatin1(text)
+    server.writeLatin1?.('a')
+    server.writeBorrowed?.(borrowed)
+    borrowed.fill(0)
     server.writeLatin1?.(text)
-    sent += text
+    sent += `a${text}${text}`
   }
   while (server.bufferedBytes === 0) send()
   send()

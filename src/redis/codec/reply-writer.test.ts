@@ -82,7 +82,8 @@ test('a writer gives the bytes of the replies as objects, whatever earlier pipel
     const built = commands.map((command) => command(new ReplyBuilder()))
     const expected = bytesOf(built, version)
     assert.equal(replies.length, commands.length)
-    assert.ok(bytesOf(replies, version) === expected, `seed ${seed}`)
+    // The others are first read after the next pipeline, so that lent replies must have been copied out.
+    if (seed % 2 === 0) assert.ok(bytesOf(replies, version) === expected, `seed ${seed}`)
     assert.ok(bytesOf(earlier.replies, earlier.version) === earlier.expected, `seed ${seed} changes a reply`)
     earlier = { replies, version, expected }
   }

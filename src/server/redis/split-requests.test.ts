@@ -44,3 +44,22 @@ test('clients whose pipelines are split at every byte get their own replies', as
       assert.equal(await lines.read(':end\r\n'), expected, `cut at ${cut}`)
   }
 })
+
+test('clients that read long values at once get their own, also while their replies wait for a commit', async (t) => {
+  await using cluster = await startTestCluster({ nodes: 1 })
+  const port = Number(new URL(cluster.nodes[0]?.redisUrl ?? '').port)
+  const readLongValues = async (letter: string, writes: boolean): Promise<void> => {
+    const lines = await connectLines(port)
+    t.after(() => lines.close())
+    const value = letter.repeat(1_000)
+    await lines.run(`SET ${letter} ${value}`)
+    for (const count of [20, 100, 20, 300, 20, 5_000, 20]) {
+      const write = writes ? encoded('SET', letter, value) : ''
+      lines.send(write + encoded('GET', letter).repeat(count) + encoded('ECHO', ':end'))
+      const expected = `${writes ? '+OK ' : ''}${`$1000 ${value} `.repeat(count)}$4 :end`
+      assert.ok((await lines.read(':end\r\n')) === expected, `${count} values of ${letter}`)
+    }
+  }
+  for (const writes of [false, true])
+    await Promise.all([...'abc'].map((letter) => readLongValues(letter, writes)))
+})
