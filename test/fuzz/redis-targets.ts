@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
-import { bytesFromLatin1, SeededRandom } from '../../src/base/util/index.ts'
+import { bytesFromLatin1, SeededRandom, stringOf, type Text } from '../../src/base/util/index.ts'
 import { openQuorate, type Quorate } from '../../src/index.ts'
 import { RequestReader, writeReply } from '../../src/redis/codec/index.ts'
 import { drawGroupRequest } from '../clients/redis/draw-group-request.ts'
@@ -75,14 +75,14 @@ interface Decoded {
 }
 
 function readRequests(input: Uint8Array, chunkBytes: number): Decoded {
-  const reader = new RequestReader(limits)
-  const requests: (readonly string[])[] = []
+  const reader = new RequestReader<Text>(limits, (name) => name.length % 2 === 1)
+  const requests: (readonly Text[])[] = []
   for (let at = 0; at < input.length; at += chunkBytes) {
     reader.push(input.subarray(at, at + chunkBytes))
     if (at % 2 === 1) reader.readAhead(3)
     for (let args = reader.next(); args !== undefined; args = reader.next()) requests.push(args)
   }
-  return { requests, problem: reader.problem }
+  return { requests: requests.map((args) => args.map(stringOf)), problem: reader.problem }
 }
 
 function judgeRequests(decoded: Decoded, input: Uint8Array): string | undefined {

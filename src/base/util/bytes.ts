@@ -319,6 +319,11 @@ export class ByteReader {
     this.#end = end
   }
 
+  /** The whole input, into which `position` points. */
+  get input(): Uint8Array {
+    return this.#bytes
+  }
+
   get position(): number {
     return this.#position
   }

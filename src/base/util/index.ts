@@ -1,6 +1,6 @@
 /**
  * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
- * numbers, a bounded queue, maps for any strings and for pending requests, and work in steps, also as a transaction.
+ * numbers, spans, a bounded queue, maps for any strings and for pending requests, and work in steps, also as a transaction.
  * Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
@@ -50,6 +50,7 @@ export { PendingMap } from './pending-map.ts'
 export { SeededRandom } from './random.ts'
 export { RingQueue } from './ring-queue.ts'
 export { exportClass, shareClass } from './shared-class.ts'
+export { isSameText, putCharacters, Span, SpanSource, spanSizeMax, stringOf, type Text } from './span.ts'
 export {
   afterFirstStep,
   afterSteps,

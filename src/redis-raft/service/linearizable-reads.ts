@@ -5,6 +5,7 @@ import type { Replies, Request } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { type Call, hasMissedSplit, type Outcome, whileValid } from './call.ts'
+import { firstKeysOf } from './first-keys.ts'
 import { type FollowerReads, isRead } from './follower-reads.ts'
 import type { LoggedSettings } from './logged-settings.ts'
 import { type ReadReports, reportedKeySizeMax } from './read-reports.ts'
@@ -157,10 +158,14 @@ export class LinearizableReads {
 
   #namesExpired({ batches, databaseNumber }: Call, nowMs: number): boolean {
     const { dataset } = this.#options.replica
+    if (!dataset.hasExpired(databaseNumber, nowMs)) {
+      dataset.prefetch(databaseNumber, firstKeysOf(batches))
+      return false
+    }
     const keys: string[] = []
     for (const { requests } of batches)
       for (const request of requests) for (const key of request.keys ?? []) keys.push(key)
-    if (keys.length > 1) dataset.prefetch(databaseNumber, keys)
+    dataset.prefetch(databaseNumber, keys)
     return dataset.hasExpiredAny(databaseNumber, keys, nowMs)
   }
 

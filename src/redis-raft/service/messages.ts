@@ -19,6 +19,7 @@
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. The response to a roll
  * call is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
+
 import {
   afterFirstStep,
   ByteReader,
@@ -45,6 +46,7 @@ import { type Batch, batchOf, isError, Request, replyBytesMax } from '../../redi
 import type { Call } from './call.ts'
 import type { Since } from './read-changes.ts'
 import type { TailRequest } from './recent-events.ts'
+import { argumentsAtOnceMax, RequestDecoder, writeRequest } from './request-codec.ts'
 
 const types = [
   'call',
@@ -245,7 +247,7 @@ export function readMessage(bytes: Uint8Array): ReceivedMessage {
 export function bytesOf({ batches }: Call): number {
   let bytes = 96
   for (const { requests } of batches)
-    for (const { args } of requests) for (const arg of args) bytes += arg.length + 3
+    for (const { texts } of requests) for (const text of texts) bytes += text.length + 3
   return bytes
 }
 
@@ -272,30 +274,38 @@ function writeCall(writer: ByteWriter, call: Call): void {
   writeList(writer, (call.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
   writeList(writer, call.batches, ({ isTransaction, requests }) => {
     writer.u8(Number(isTransaction))
-    writeList(writer, requests, ({ args }) => writeList(writer, args, (arg) => writer.sizedLatin1(arg)))
+    writeList(writer, requests, (request) => writeRequest(writer, request))
   })
 }
 
 function* readCall(reader: ByteReader): Steps<ReceivedCall> {
   const batches: Batch[] = []
   const call = readCallHead(reader, batches)
+  const decoder = new RequestDecoder(reader)
   let argumentCount = 0
   for (let batchesLeft = reader.varint(); batchesLeft > 0; batchesLeft--) {
     const isTransaction = reader.u8() === 1
     const requests: Request[] = []
     for (let requestsLeft = reader.varint(); requestsLeft > 0; requestsLeft--) {
-      const args: string[] = []
-      for (let argsLeft = reader.varint(); argsLeft > 0; argsLeft--) {
-        args.push(reader.sizedLatin1())
-        if (++argumentCount % argumentsPerStep === 0) yield
-      }
-      requests.push(new Request(args))
+      const count = reader.varint()
+      const isShort = count > 0 && count <= argumentsAtOnceMax
+      requests.push(isShort ? decoder.read(count) : yield* readLongRequest(reader, count))
+      argumentCount += count + 1
+      if (argumentCount < argumentsPerStep) continue
+      argumentCount = 0
+      yield
     }
     if (!isTransaction && requests.length !== 1)
       throw new QuorateError('frame-malformed', 'a batch outside a transaction has one request')
     batches.push(batchOf(requests, isTransaction))
   }
   return call
+}
+
+function* readLongRequest(reader: ByteReader, count: number): Steps<Request> {
+  const args: string[] = []
+  while (args.length < count) if (args.push(reader.sizedLatin1()) % argumentsPerStep === 0) yield
+  return new Request(args)
 }
 
 function readCallHead(reader: ByteReader, batches: readonly Batch[]): ReceivedCall {

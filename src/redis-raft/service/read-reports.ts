@@ -7,6 +7,8 @@ import {
   isQuorateError,
   QuorateError,
   type Steps,
+  stringOf,
+  type Text,
 } from '../../base/util/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import type { Call } from './call.ts'
@@ -71,10 +73,10 @@ export class ReadReports {
     return this.#inFlightCount >= inFlightCountMax
   }
 
-  used(database: number, key: string): void {
+  used(database: number, key: Text): void {
     if (key.length > reportedKeySizeMax || this.isBehind) return
     this.#uses ??= new ByteWriter(1_024)
-    writeUse(this.#uses, { database, key })
+    writeUse(this.#uses, { database, key: stringOf(key) })
     if (this.#uses.size >= reportBytesMax) this.#send()
     else this.#sendSoon()
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom } from '../../base/util/index.ts'
+import { allocateView, bytesFromLatin1, SeededRandom, Span, SpanSource } from '../../base/util/index.ts'
 import { type Cell, CellIndex, Cells, costOf, noCell } from './index.ts'
-import { ItemReader, putNumber, putText, sizeOfNumber, sizeOfText } from './items.ts'
+import { ItemReader, isTextAt, putNumber, putText, sizeOfNumber, sizeOfText } from './items.ts'
 
 function contentOf(cells: Cells, cell: Cell): Buffer {
   const { buffer } = cells.pageOf(cell).bytes
@@ -140,7 +140,8 @@ test('the index keeps its cells while a table grows and shrinks', () => {
 })
 
 test('packed numbers and texts are read as they were written, and have the announced size', () => {
-  const bytes = new Uint8Array(20_000)
+  const memory = allocateView(20_000)
+  const { bytes } = memory
   const reader = new ItemReader()
   for (const size of [0, 1, 31, 32, 4_096, 2 ** 26 - 1, 2 ** 26, 2 ** 53, 0.5, Number.POSITIVE_INFINITY]) {
     for (const number of [size, -size]) {
@@ -155,13 +156,35 @@ test('packed numbers and texts are read as they were written, and have the annou
   }
   for (const size of [0, 1, 127, 128, 16_383, 16_384]) {
     const text = '\xff'.repeat(size)
-    const end = putText(bytes, 3, text)
+    const end = putText(memory, 3, text)
     assert.deepEqual([reader.moveTo(bytes, 3).text(), reader.at, 3 + sizeOfText(text)], [text, end, end])
     for (const other of [text, `${text}a`, `a${text.slice(1)}`]) {
       assert.equal(reader.moveTo(bytes, 3).isText(other), other === text)
       assert.equal(
         Math.sign(reader.moveTo(bytes, 3).compareText(other)),
         Number(text > other) - Number(text < other),
+      )
+    }
+  }
+})
+
+test('a span equals only the packed text with its bytes, and sorts as its string does', () => {
+  const [memory, reader] = [allocateView(200), new ItemReader()]
+  for (const size of [0, 1, 3, 4, 5, 8, 14, 127, 128]) {
+    const text = 'm'.repeat(size)
+    putText(memory, 3, text)
+    const changed = Array.from(text, (_, at) => [...text].with(at, at % 2 === 0 ? 'a' : '\xff').join(''))
+    for (const other of [text, `${text}m`, text.slice(1), ...changed]) {
+      const span = new Span(
+        new SpanSource(bytesFromLatin1(`x${other}x`), 0, other.length + 2),
+        1,
+        other.length,
+      )
+      const item = (): ItemReader => reader.moveTo(memory.bytes, 3)
+      assert.deepEqual(
+        [isTextAt(memory, 3, span), item().isText(span), Math.sign(item().compareText(span))],
+        [other === text, other === text, Number(text > other) - Number(text < other)],
+        other,
       )
     }
   }

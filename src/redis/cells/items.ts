@@ -7,10 +7,18 @@
  *
  * Each `put` function returns the offset after what it wrote. The caller ensures the space.
  */
-import { emptyBytes, latin1FromRange, putLatin1 } from '../../base/util/index.ts'
+import {
+  emptyBytes,
+  latin1FromRange,
+  type MemoryView,
+  putCharacters,
+  type Span,
+  type Text,
+} from '../../base/util/index.ts'
 
 const shortNumberMax = 2 ** 26 - 1
 const doubleMark = 1
+const wordSize = 4
 const double = new Float64Array(1)
 const doubleBytes = new Uint8Array(double.buffer)
 
@@ -26,13 +34,13 @@ export function putSize(bytes: Uint8Array, first: number, size: number): number 
   return at + 1
 }
 
-export function sizeOfText(text: string): number {
+export function sizeOfText(text: Text): number {
   return sizeOfSize(text.length) + text.length
 }
 
-export function putText(bytes: Uint8Array, first: number, text: string): number {
-  const at = putSize(bytes, first, text.length)
-  putLatin1(bytes, at, text)
+export function putText(memory: MemoryView, first: number, text: Text): number {
+  const at = putSize(memory.bytes, first, text.length)
+  putCharacters(memory, at, text)
   return at + text.length
 }
 
@@ -53,16 +61,40 @@ export function endOfText(bytes: Uint8Array, first: number): number {
 }
 
 /** Whether the text that begins at `first` is this one. */
-export function isTextAt(bytes: Uint8Array, first: number, text: string): boolean {
-  if (text.length < 0x80) return bytes[first] === text.length && hasCharacters(bytes, first + 1, text)
+export function isTextAt({ bytes, numbers }: MemoryView, first: number, text: Text): boolean {
+  if (text.length < 0x80) {
+    if (bytes[first] !== text.length) return false
+    const hasWords = typeof text !== 'string' && text.length >= wordSize
+    return hasWords ? hasSameWords(numbers, first + 1, text) : hasCharacters(bytes, first + 1, text)
+  }
   const start = startOfText(bytes, first)
   return endOfText(bytes, first) - start === text.length && hasCharacters(bytes, start, text)
 }
 
-function hasCharacters(bytes: Uint8Array, first: number, text: string): boolean {
+function hasCharacters(bytes: Uint8Array, first: number, text: Text): boolean {
+  if (typeof text !== 'string') return compareSpan(bytes, first, text, text.length) === 0
   // Names differ more often at their end.
   for (let i = text.length - 1; i >= 0; i--) if (bytes[first + i] !== text.charCodeAt(i)) return false
   return true
+}
+
+/** Like `hasCharacters`, for a span of at least one word. The last word may overlap the one before. */
+function hasSameWords(numbers: DataView, first: number, span: Span): boolean {
+  const other = span.load().numbers
+  const last = span.length - wordSize
+  for (let i = 0; i < last; i += wordSize)
+    if (numbers.getInt32(first + i, true) !== other.getInt32(span.first + i, true)) return false
+  return numbers.getInt32(first + last, true) === other.getInt32(span.first + last, true)
+}
+
+/** Returns the first difference between `count` bytes and those of a span, or 0. */
+function compareSpan(bytes: Uint8Array, first: number, span: Span, count: number): number {
+  const other = span.load().bytes
+  for (let i = 0, otherFirst = span.first; i < count; i++) {
+    const difference = (bytes[first + i] as number) - (other[otherFirst + i] as number)
+    if (difference !== 0) return difference
+  }
+  return 0
 }
 
 export function sizeOfNumber(number: number): number {
@@ -118,17 +150,19 @@ export class ItemReader {
     return this.at - size
   }
 
-  isText(text: string): boolean {
+  isText(text: Text): boolean {
     const first = this.skipText()
     return this.at - first === text.length && hasCharacters(this.bytes, first, text)
   }
 
   /** Negative if the packed text comes first, positive if `text` does, 0 if they are equal. */
-  compareText(text: string): number {
+  compareText(text: Text): number {
     const first = this.skipText()
     const size = this.at - first
     const { bytes } = this
-    for (let i = 0, count = Math.min(size, text.length); i < count; i++) {
+    const count = Math.min(size, text.length)
+    if (typeof text !== 'string') return compareSpan(bytes, first, text, count) || size - text.length
+    for (let i = 0; i < count; i++) {
       const difference = (bytes[first + i] as number) - text.charCodeAt(i)
       if (difference !== 0) return difference
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bytesFromLatin1, SeededRandom } from '../../base/util/index.ts'
+import { bytesFromLatin1, SeededRandom, Span, type Text } from '../../base/util/index.ts'
 import { type Reply, RequestReader, writeReply } from './index.ts'
 
 const limits = { stringSizeMax: 1_000_000, argumentCountMax: 1_000 }
@@ -68,6 +68,46 @@ test('an argument that resembles one of the request before keeps its own bytes',
     reader.keep()
   }
   assert.equal(JSON.stringify(found), JSON.stringify(requests))
+})
+
+test('spans keep their bytes while the chunks are overwritten and other clients are read', () => {
+  const random = new SeededRandom(3)
+  const word = (): string =>
+    `${random.between(0, 3)}\xff`.repeat(random.pick([0, 1, 1, 1, 2, 7, 60, 60, 900, 3_000, 5_000]))
+  const chunk = new Uint8Array(70_000)
+  const clients = [0, 1].map(() => {
+    const requests = Array.from({ length: 1_500 }, () => [
+      random.pick(['SET', 'SET', 'SET', 'ECHO']),
+      ...Array.from({ length: random.between(0, 4) }, word),
+    ])
+    const reader = new RequestReader<Text>(limits, (name) => name === 'SET')
+    return {
+      requests,
+      reader,
+      rest: requests.map((args) => sent(...args)).join(''),
+      found: [] as (readonly Text[])[],
+    }
+  })
+  while (clients.some(({ rest }) => rest !== '')) {
+    const client = random.pick(clients)
+    const bytes = bytesFromLatin1(
+      client.rest.slice(0, random.between(1, random.pick([40, 3_000, chunk.length]))),
+    )
+    client.rest = client.rest.slice(bytes.length)
+    chunk.set(bytes)
+    client.reader.push(chunk.subarray(0, bytes.length))
+    for (let left = client.rest === '' ? 1_500 : random.between(0, 60); left > 0; left--) {
+      const args = client.reader.next()
+      if (args !== undefined) client.found.push(args)
+    }
+    client.reader.keep()
+  }
+  for (const { requests, found } of clients) {
+    const withSpans = found.filter((args) => args.some((arg) => arg instanceof Span))
+    assert.deepEqual(new Set(withSpans.map(([name]) => name)), new Set(['SET']))
+    assert.ok(withSpans.length > 400, `${withSpans.length} requests have spans`)
+    assert.ok(JSON.stringify(found.map((args) => args.map(String))) === JSON.stringify(requests))
+  }
 })
 
 test('the copy that `keep` makes is not taken for the request before', () => {

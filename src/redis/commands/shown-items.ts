@@ -1,5 +1,5 @@
 // Writes the items of a collection into a reply. The `...Texts` functions are for a keyspace that holds strings, not bytes.
-import { afterSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { afterSteps, type Steps, someInSteps, type Text } from '../../base/util/index.ts'
 import type { Reply, ReplySink } from '../codec/index.ts'
 import type { ScoreOrder } from '../structures/index.ts'
 import {
@@ -47,11 +47,11 @@ function* showRest(
 }
 
 /** Returns a list or set with one item for each argument from `first` on. `show` writes that item. */
-export function showEach(
-  args: readonly string[],
+export function showEach<Argument extends Text>(
+  args: readonly Argument[],
   first: number,
   out: ReplySink,
-  show: (arg: string) => unknown,
+  show: (arg: Argument) => unknown,
   type: 'list' | 'set' = 'list',
 ): Reply | Steps<Reply> {
   const count = args.length - first
@@ -60,7 +60,7 @@ export function showEach(
     const end = Math.min(count, shownCount + shownPerStep)
     const sizeMax = out.size + shownBytesMax
     let at = shownCount
-    while (at < end && out.size < sizeMax) show(args[first + at++] as string)
+    while (at < end && out.size < sizeMax) show(args[first + at++] as Argument)
     return at - shownCount
   })
 }
@@ -68,7 +68,7 @@ export function showEach(
 /** The reply with the fields of a hash or the members of a set. */
 export function showAllFields(
   keyspace: Keyspace,
-  key: string,
+  key: Text,
   parts: FieldParts,
   out: ReplySink,
 ): Reply | Steps<Reply> {

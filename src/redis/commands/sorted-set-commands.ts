@@ -1,7 +1,15 @@
-import { eachInSteps, endsStep, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  eachInSteps,
+  endsStep,
+  mapInSteps,
+  type Steps,
+  stepsOf,
+  stringOf,
+  type Text,
+} from '../../base/util/index.ts'
 import type { Reply, ReplySink } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
-import { type Command, errors, wrongCount } from './command.ts'
+import { type Command, errors, onTexts, wrongCount } from './command.ts'
 import { popsFirst, removes, setsScores } from './event-rules.ts'
 import type { Args, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -29,7 +37,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     merge: mergeOfScores,
     isBlind: ([, , option = '']) => !/^(nx|xx|gt|lt|ch|incr)$/i.test(option),
     events: setsScores(2, 'zadd'),
-    run: addScore,
+    ...onTexts(addScore),
   },
   ZINCRBY: {
     ...change,
@@ -173,10 +181,10 @@ function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number):
 }
 
 /** ZADD. A single member without options needs no steps. */
-export function addScore(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
-  const score = args.length === 3 ? parseFloatArgument(args[1] as string) : undefined
-  if (score === undefined) return addScores(keyspace, args)
-  return Number(keyspace.setScore(args[0] as string, args[2] as string, score))
+export function addScore(keyspace: Keyspace, args: readonly Text[]): Reply | Steps<Reply> {
+  const score = args.length === 3 ? parseFloatArgument(stringOf(args[1] as Text)) : undefined
+  if (score === undefined) return addScores(keyspace, args.map(stringOf))
+  return Number(keyspace.setScore(args[0] as Text, args[2] as Text, score))
 }
 
 function* addScores(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {

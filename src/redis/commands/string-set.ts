@@ -1,7 +1,7 @@
 // SET, with its conditions.
-import type { Steps } from '../../base/util/index.ts'
+import { type Steps, stringOf, type Text } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors, ok, type Refusal } from './command.ts'
+import { type Command, errors, ok, onTexts, type Refusal } from './command.ts'
 import { type Comparison, compare, compareAt, holdsFor } from './comparisons.ts'
 import { firstKey, type KeyEvent, type Outcome, setAndExpire } from './event-rules.ts'
 import { type Args, hasOption, type KeyFlags, type MergeClass } from './facts.ts'
@@ -11,7 +11,7 @@ import { expiryIn, readSetOptions, type SetOptions } from './string-options.ts'
 
 interface ComparedWrite {
   readonly key: string
-  readonly value: string
+  readonly value: Text
   readonly expiry: number | 'keep'
   readonly comparison: Comparison
   readonly returnsOld: boolean
@@ -30,12 +30,12 @@ export const setCommand: Command = {
     probes: probesOf,
     events: eventsOf,
   },
-  run: set,
+  ...onTexts(set),
 }
 
-function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
-  const key = args[0] as string
-  const value = args[1] as string
+function set(keyspace: Keyspace, args: readonly Text[]): Reply | Steps<Reply> {
+  const key = args[0] as Text
+  const value = args[1] as Text
   if (args.length === 2) {
     keyspace.setString(key, value)
     return ok
@@ -47,7 +47,8 @@ function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
   if (typeof expiry === 'object') return expiry
   const { condition, comparison, returnsOld } = options
   if ((returnsOld || comparison !== undefined) && (type ?? 'string') !== 'string') return errors.wrongType
-  if (comparison !== undefined) return compareAndSet(keyspace, { key, value, expiry, comparison, returnsOld })
+  if (comparison !== undefined)
+    return compareAndSet(keyspace, { key: stringOf(key), value, expiry, comparison, returnsOld })
   const before = returnsOld ? (keyspace.string(key) ?? null) : undefined
   if (condition === 'NX' && keyspace.isTaken(key)) return returnsOld ? keyspace.takenString(key) : null
   if (condition === 'XX' && type === undefined) return null

@@ -1,4 +1,4 @@
-import { eachInSteps, type Steps, StringMap, StringSet } from '../../base/util/index.ts'
+import { eachInSteps, type Steps, StringMap, StringSet, stringOf, type Text } from '../../base/util/index.ts'
 
 /** The keys that one client watches before a transaction. */
 export interface Watch {
@@ -68,13 +68,13 @@ export class Watches {
   }
 
   /** Breaks the watches of a key that has changed. */
-  touch(key: string, database = 0): void {
-    if (this.#byKey.size > 0) this.#break(idOf(key, database))
+  touch(key: Text, database = 0): void {
+    if (this.#byKey.size > 0) this.#break(idOf(stringOf(key), database))
   }
 
   /** Breaks the watches of `groupsWatchName`, after a change of a stream that is not about its entries. */
-  touchGroups(key: string, database = 0): void {
-    if (this.#byKey.size > 0) this.touch(groupsWatchName(key), database)
+  touchGroups(key: Text, database = 0): void {
+    if (this.#byKey.size > 0) this.touch(groupsWatchName(stringOf(key)), database)
   }
 
   touchWhere(database: number, hasChanged: (key: string) => boolean): void {

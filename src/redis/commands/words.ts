@@ -1,4 +1,5 @@
 // Matches options in any letter case. `toUpperCase` and regular expressions would take longer than the rest of a short command.
+import { stringOf, type Text } from '../../base/util/index.ts'
 
 /** Whether the argument is this word, which has only capital letters. */
 export function isWord(arg: string | undefined, word: string): boolean {
@@ -18,6 +19,7 @@ export function wordIn<Word extends string>(
 }
 
 /** Returns the argument in capital letters. That is quick for the likely words. */
-export function inCapitals(arg: string, likely: readonly string[]): string {
-  return wordIn(likely, arg) ?? arg.toUpperCase()
+export function inCapitals(arg: Text, likely: readonly string[]): string {
+  const text = stringOf(arg)
+  return wordIn(likely, text) ?? text.toUpperCase()
 }

@@ -1,8 +1,9 @@
+import type { Text } from '../../base/util/index.ts'
 import type { Cells, Dropped } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 import type { Owner, PieceItems } from '../pieces/index.ts'
 import type { HashOrder, ScoreOrder } from '../structures/index.ts'
-import type { Scalar } from './effects.ts'
+import type { Input, Scalar } from './effects.ts'
 import { Fields } from './fields.ts'
 import { List } from './list.ts'
 import { Scores } from './scores.ts'
@@ -13,7 +14,7 @@ import { mix, sumOfScalar, TextSummer } from './sums.ts'
 interface Items extends Dropped {
   readonly count: number
   /** Sets the value of an item, or removes the item if `value` is undefined. Returns the old value. */
-  put(field: Scalar, value: Scalar | undefined): Scalar | undefined
+  put(field: Input, value: Input | undefined): Scalar | undefined
   /** The items may change meanwhile. Every item that stays is visited. */
   walk(): Iterable<readonly [field: Scalar, value: Scalar]>
 }
@@ -60,12 +61,12 @@ export class Collection implements Owner, Dropped {
   }
 
   /** Returns the value of a field. The collection must not be a list. */
-  get(field: string): Scalar | undefined {
+  get(field: Text): Scalar | undefined {
     return (this.items as Fields | Scores | Stream).get(field)
   }
 
   /** Whether a field exists, without copying its value. The collection must not be a list. */
-  has(field: string): boolean {
+  has(field: Text): boolean {
     return (this.items as Fields | Scores | Stream).has(field)
   }
 
@@ -84,7 +85,7 @@ export class Collection implements Owner, Dropped {
     return (this.items as Scores).order
   }
 
-  put(field: Scalar, value: Scalar | undefined): Scalar | undefined {
+  put(field: Input, value: Input | undefined): Scalar | undefined {
     const before = this.items.put(field, value)
     const fieldSum = sumOfScalar(field)
     if (before !== undefined) this.sum = (this.sum - mix(fieldSum, sumOfScalar(before))) | 0
@@ -105,7 +106,7 @@ export class Collection implements Owner, Dropped {
   }
 
   /** Sets the expiry of a hash's field, or removes it if `expiresAt` is undefined. Returns the old expiry. */
-  putExpiry(field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
+  putExpiry(field: Input, expiresAt: Input | undefined): Scalar | undefined {
     const expiries = this.expiries ?? new Collection('sortedSet', this.cells)
     const before = expiries.put(field, expiresAt)
     // An empty sorted set has no cells, so it can be dropped without `freeSome`.

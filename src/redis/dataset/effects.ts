@@ -1,5 +1,5 @@
 // The format of effects. docs/internals/formats/redis-effects.md has its grammar.
-import { allocateView, ByteWriter, type MemoryView, QuorateError } from '../../base/util/index.ts'
+import { allocateView, ByteWriter, type MemoryView, QuorateError, type Text } from '../../base/util/index.ts'
 import { putSize, putText } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 
@@ -20,16 +20,18 @@ export type EffectKind =
 
 /** A field, a score or a value. The position of a list's element and the offset in a string count as fields. */
 export type Scalar = string | number
+/** A scalar as a command passes it. */
+export type Input = Text | number
 
-/** Except for a rename, a blind write: what it writes does not depend on what is there. */
-export interface Effect {
+/** Except for a rename, a blind write: what it writes does not depend on what is there. That of a command may have spans. */
+export interface Effect<Form extends Text = string> {
   readonly kind: EffectKind
   /** A physical database. */
   readonly database: number
-  readonly key: string
-  readonly field: Scalar
+  readonly key: Form
+  readonly field: Form | number
   /** The value to write. Undefined removes an item or an expiry. */
-  readonly value: Scalar | undefined
+  readonly value: Form | number | undefined
 }
 
 /** Whole effects, encoded as in a chunk. The first one spells out its key, so it does not depend on an earlier effect. */
@@ -85,12 +87,12 @@ let lastKind: EffectKind = 'reset'
 let lastCode = 0
 
 /** About the size of the effect in a chunk. */
-export function sizeOfEffect({ key, field, value }: Effect): number {
+export function sizeOfEffect({ key, field, value }: Effect<Text>): number {
   return 4 + key.length + sizeOf(field) + sizeOf(value ?? '')
 }
 
-function sizeOf(scalar: Scalar): number {
-  return typeof scalar === 'string' ? scalar.length : 8
+function sizeOf(scalar: Input): number {
+  return typeof scalar === 'number' ? 8 : scalar.length
 }
 
 /** `shared`: a chunk is valid only until an encoder runs again. That saves fresh memory for a caller that copies it at once. */
@@ -98,11 +100,11 @@ export type ChunkMemory = 'own' | 'shared'
 
 /** Encodes effects into chunks. It reads `effects` only as far as the next chunk needs. */
 export function* encodeEffects(
-  effects: Iterable<Effect | Encoded>,
+  effects: Iterable<Effect<Text> | Encoded>,
   chunkSize: number = fullChunkSize,
   memory: ChunkMemory = 'own',
 ): Iterable<Uint8Array> {
-  let last: Effect | undefined
+  let last: Effect<Text> | undefined
   chunkEnd = 0
   for (const effect of effects) {
     if (effect instanceof Uint8Array) {
@@ -129,7 +131,12 @@ export function* encodeEffects(
 /**
  * Writes an effect, and returns the offset after it. Of a long text it writes only the size, because pieces carry its content.
  */
-export function putEffect(memory: MemoryView, first: number, effect: Effect, isSameKey: boolean): number {
+export function putEffect(
+  memory: MemoryView,
+  first: number,
+  effect: Effect<Text>,
+  isSameKey: boolean,
+): number {
   const { kind, value } = effect
   if (kind !== lastKind) {
     lastKind = kind
@@ -159,18 +166,18 @@ export function* joinChunks(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> 
   if (joined.size > 0) yield joined.view()
 }
 
-function isLong(scalar: Scalar | undefined): scalar is string {
+function isLong(scalar: Input | undefined): scalar is string {
   return typeof scalar === 'string' && scalar.length > inlineSizeMax
 }
 
-function* writePieces(scalars: readonly (Scalar | undefined)[], memory: ChunkMemory): Iterable<Uint8Array> {
+function* writePieces(scalars: readonly (Input | undefined)[], memory: ChunkMemory): Iterable<Uint8Array> {
   for (const [place, text] of scalars.entries()) {
     if (!isLong(text)) continue
     for (let offset = 0; offset < text.length; offset += pieceSize) {
       const first = nextOffset()
       chunk.bytes.set([pieceCode, place], first)
       chunkEnd = putText(
-        chunk.bytes,
+        chunk,
         putSize(chunk.bytes, first + 2, offset),
         text.slice(offset, offset + pieceSize),
       )
@@ -179,10 +186,12 @@ function* writePieces(scalars: readonly (Scalar | undefined)[], memory: ChunkMem
   }
 }
 
-function putScalar({ bytes, numbers }: MemoryView, at: number, scalar: Scalar): number {
-  if (typeof scalar === 'string')
-    return scalar.length > inlineSizeMax ? putSize(bytes, at, scalar.length) : putText(bytes, at, scalar)
-  numbers.setFloat64(at, scalar, true)
+function putScalar(memory: MemoryView, at: number, scalar: Input): number {
+  if (typeof scalar !== 'number')
+    return scalar.length > inlineSizeMax
+      ? putSize(memory.bytes, at, scalar.length)
+      : putText(memory, at, scalar)
+  memory.numbers.setFloat64(at, scalar, true)
   return at + 8
 }
 

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/util/index.ts'
+import type { Steps, Text } from '../../base/util/index.ts'
 import { type Cell, noCell } from '../cells/index.ts'
 import type { ReplySink } from '../codec/index.ts'
 import { type FieldParts, isTooLarge, shownBytesMax } from '../commands/index.ts'
@@ -12,7 +12,7 @@ import {
   type Shape,
 } from '../pieces/index.ts'
 import { type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
-import type { Scalar } from './effects.ts'
+import type { Input, Scalar } from './effects.ts'
 
 /** Up to this many fields, Redis keeps a hash in the order of insertion, and programs rely on that. */
 const arrivalCountMax = 512
@@ -56,16 +56,16 @@ export class Fields {
     return new PackedOrder(this.#tree, hashedPacking)
   }
 
-  has(field: string): boolean {
+  has(field: Text): boolean {
     return this.#tree.has(hashOfString(field), field)
   }
 
-  get(field: string): Scalar | undefined {
+  get(field: Text): Scalar | undefined {
     return this.#tree.get(hashOfString(field), field)
   }
 
   /** Writes the value of a field, which must be a text, to `out`. Returns false if the field does not exist. */
-  showField(field: string, out: ReplySink): boolean {
+  showField(field: Text, out: ReplySink): boolean {
     const item = this.#tree.find(hashOfString(field), field)
     item?.showValue(out)
     return item !== undefined
@@ -76,7 +76,7 @@ export class Fields {
     return this.#tree.find(hashOfString(field), field)?.valueLength()
   }
 
-  put(field: string, value: Scalar | undefined): Scalar | undefined {
+  put(field: Text, value: Input | undefined): Scalar | undefined {
     const hash = hashOfString(field)
     const before = this.#tree.put(hash, field, value)
     if (this.#arrivals === undefined || (before === undefined) === (value === undefined)) return before

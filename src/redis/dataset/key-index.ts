@@ -1,4 +1,4 @@
-import { StringMap } from '../../base/util/index.ts'
+import { StringMap, stringOf, type Text } from '../../base/util/index.ts'
 import type { Cell } from '../cells/index.ts'
 import { type Order, orderByScore, type Scored } from '../structures/index.ts'
 import { ExpiryHeap } from './expiry-heap.ts'
@@ -20,21 +20,21 @@ export class KeyIndex {
     this.#values = values
   }
 
-  add(key: string, cell: Cell): void {
+  add(key: Text, cell: Cell): void {
     this.table.add(key, cell)
     const expiresAt = this.#values.key.open(cell).expiry()
     if (expiresAt !== undefined) this.expiring.add(cell, expiresAt)
     this.listHash(key, cell)
   }
 
-  delete(key: string, cell: Cell): void {
+  delete(key: Text, cell: Cell): void {
     this.table.delete(key, cell)
     if (this.#values.key.open(cell).hasExpiry) this.expiring.remove(cell)
     this.#list(key, undefined)
   }
 
   /** The key's cell gets the content of `other`, which has this expiry, and `other` gets the old content. */
-  exchange(key: string, cell: Cell, other: Cell, expiresAt: number | undefined): void {
+  exchange(key: Text, cell: Cell, other: Cell, expiresAt: number | undefined): void {
     const position = this.#leave(cell, expiresAt)
     this.#values.cells.exchange(cell, other)
     this.#enter(position, cell, expiresAt)
@@ -48,7 +48,7 @@ export class KeyIndex {
   }
 
   /** Updates `expiringHashes` for the key's present value. */
-  listHash(key: string, cell: Cell): void {
+  listHash(key: Text, cell: Cell): void {
     this.#list(key, this.#values.largeOf(this.#values.key.open(cell))?.expiries?.order.at(0)?.score)
   }
 
@@ -82,8 +82,10 @@ export class KeyIndex {
     else this.expiring.update(position, cell, expiresAt)
   }
 
-  #list(key: string, score: number | undefined): void {
-    const before = this.expiringHashes.count === 0 ? undefined : this.#hashExpiries.get(key)
+  #list(name: Text, score: number | undefined): void {
+    if (score === undefined && this.expiringHashes.count === 0) return
+    const key = stringOf(name)
+    const before = this.#hashExpiries.get(key)
     if (before?.score === score) return
     if (before !== undefined) this.expiringHashes.remove(before)
     if (score === undefined) this.#hashExpiries.delete(key)

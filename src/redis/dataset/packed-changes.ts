@@ -4,9 +4,11 @@ import {
   allocateView,
   concatBytes,
   copyBetween,
+  isSameText,
   type MemoryView,
   putLatin1,
   Slab,
+  type Text,
 } from '../../base/util/index.ts'
 import { ItemReader, noCell, putNumber, putSize, sizeOfNumber, sizeOfSize } from '../cells/index.ts'
 import type { PieceItems, TextSink } from '../pieces/index.ts'
@@ -15,8 +17,8 @@ import { type Effect, type Encoded, formatVersion, putEffect } from './effects.t
 import { type Before, isWholeKey, overwrittenSizeMax } from './state.ts'
 
 /** An effect with what it has replaced. */
-export interface Change extends Effect {
-  value: Effect['value']
+export interface Change extends Effect<Text> {
+  value: Effect<Text>['value']
   readonly before: Before
 }
 
@@ -98,7 +100,7 @@ export class ChangePacker implements TextSink {
   /** Whether `bytes` has already written the undo record of the next effect. */
   #hasUndo = false
   /** The effect whose key the next one can share. */
-  #last: Effect | undefined
+  #last: Effect<Text> | undefined
   /** Where the last effect begins, and whether it shares a key. */
   #lastFirst = 0
   #isLastShared = false
@@ -129,11 +131,11 @@ export class ChangePacker implements TextSink {
     this.#hasUndo = true
   }
 
-  add(effect: Effect, before: Before): void {
+  add(effect: Effect<Text>, before: Before): void {
     if (!this.#hasUndo) this.#putUndo(effect, before)
     this.#hasUndo = false
     this.#lastFirst = this.#effectsEnd
-    this.#isLastShared = this.#last?.key === effect.key && this.#last.database === effect.database
+    this.#isLastShared = this.#last?.database === effect.database && isSameText(effect.key, this.#last.key)
     this.replaceLast(effect)
   }
 
@@ -141,7 +143,7 @@ export class ChangePacker implements TextSink {
    * Adds the removal of a stream's entry, straight from its bytes. `effect` is that removal with an empty field, into which the
    * entry's id is copied. Returns the size of the id.
    */
-  addRemoval(effect: Effect, entry: PieceItems): number {
+  addRemoval(effect: Effect<Text>, entry: PieceItems): number {
     entry.showValue(this)
     this.add(effect, undefined)
     entry.showName(this.#fieldSink)
@@ -160,7 +162,7 @@ export class ChangePacker implements TextSink {
   }
 
   /** Replaces the last effect with one that writes to the same key and field. The undo record stays. */
-  replaceLast(effect: Effect): void {
+  replaceLast(effect: Effect<Text>): void {
     this.#effectsEnd = putEffect(this.#page, this.#lastFirst, effect, this.#isLastShared)
     this.#last = effect
   }
@@ -182,7 +184,7 @@ export class ChangePacker implements TextSink {
     return packed
   }
 
-  #putUndo({ kind }: Effect, before: Before): void {
+  #putUndo({ kind }: Effect<Text>, before: Before): void {
     const { bytes } = this.#page
     if (before === undefined) this.#begin(tags.nothing, 0)
     else if (typeof before === 'string' && before.length <= overwrittenSizeMax)

@@ -2,9 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
 import { CopyingReplica, contentsOf, Replica } from '../../../test/support/redis-replica.ts'
-import { SeededRandom } from '../../base/util/index.ts'
+import {
+  bytesFromLatin1,
+  finish,
+  SeededRandom,
+  Span,
+  SpanSource,
+  spanSizeMax,
+  type Text,
+} from '../../base/util/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
-import type { Keyspace } from '../commands/index.ts'
+import { findCommand, type Keyspace, start } from '../commands/index.ts'
 import type { Effects } from './index.ts'
 
 /** A lowercase letter stands for a random argument: see `requestOf`. */
@@ -80,6 +88,56 @@ test('random commands have the same replies as in the always-writable database',
         assert.deepEqual(comparable(replica.dataset.keyspace(0)), comparable(member.keyspace), where)
     }
   }
+})
+
+/** It passes spans to each command that takes them. */
+class SpanReplica extends Replica {
+  spanCount = 0
+
+  override reply(...args: readonly string[]): Reply {
+    const asSpan = (arg: string, at: number): Text => {
+      if (at === 0 || arg.length > spanSizeMax) return arg
+      this.spanCount++
+      return new Span(new SpanSource(bytesFromLatin1(`ab${arg}cd`), 1, arg.length + 4), 2, arg.length)
+    }
+    const texts = findCommand(args[0] ?? '')?.takesSpans === true ? args.map(asSpan) : args
+    return finish(start(this.dataset.keyspace(this.selected), texts))
+  }
+}
+
+test('commands with spans have the replies, the events and the data of those with strings', () => {
+  const random = new SeededRandom(2)
+  const [plain, spanned, follower] = [new Replica(), new SpanReplica(), new Replica()]
+  const lines = [
+    ...shared,
+    ...own,
+    'ZADD z n v',
+    'ZADD z n w',
+    'HSET h w v',
+    'HMGET h v w',
+    'HGET h w',
+    'LPUSH l w',
+    'SET s w',
+  ]
+  const likely = lines.filter((line) => findCommand(line.split(' ')[0] ?? '')?.takesSpans === true)
+  // Keys of all lengths around a word, and one whose size takes two bytes.
+  const lengthened = (word: string): string =>
+    /^[a-z][01]$/.test(word) ? word + 'x'.repeat(random.pick([0, 0, 2, 7, 130])) : word
+  for (const replica of [plain, spanned]) replica.events = []
+  for (let step = 0; step < 8_000; step++) {
+    spanned.nowMs = plain.nowMs += random.between(0, 2)
+    const args = requestOf(random, random.chance(0.7) ? likely : lines, plain.nowMs).map(lengthened)
+    const where = `step ${step}: ${args.join(' ').slice(0, 80)}`
+    assert.deepEqual(spanned.reply(...args), plain.reply(...args), where)
+    assert.deepEqual(spanned.events?.splice(0), plain.events?.splice(0), where)
+    if (step % 10 < 9) continue
+    const [effects, expected] = [spanned.dataset.seal(), plain.dataset.seal()]
+    if (random.chance(0.2)) for (const one of [effects, expected]) one.undo()
+    else follower.apply(effects.chunks())
+    assert.equal(spanned.dataset.checksum, plain.dataset.checksum, where)
+  }
+  assert.ok(spanned.spanCount > 5_000)
+  assert.deepEqual([spanned.contents(), follower.contents()], [plain.contents(), plain.contents()])
 })
 
 /** Runs a few random commands in some databases, and sometimes a transaction that fails. */

@@ -1,3 +1,4 @@
+import type { Text } from '../../base/util/index.ts'
 import type { ReplySink } from '../codec/index.ts'
 import { type Ranks, type ScoredView, shownBytesMax } from '../commands/index.ts'
 import { type Owner, PackedOrder, type Packing, PieceTree, type Shape } from '../pieces/index.ts'
@@ -28,15 +29,15 @@ export class Scores {
     return this.#members.byHash
   }
 
-  has(member: string): boolean {
+  has(member: Text): boolean {
     return this.#members.has(member)
   }
 
-  get(member: string): number | undefined {
+  get(member: Text): number | undefined {
     return this.#members.get(member) as number | undefined
   }
 
-  put(member: string, score: number | undefined): number | undefined {
+  put(member: Text, score: number | undefined): number | undefined {
     const before = this.#members.put(member, score) as number | undefined
     if (before !== undefined) this.#byScore.put(before, member, undefined)
     if (score !== undefined) this.#byScore.put(score, member, '')

@@ -71,7 +71,7 @@ function putKey(size: number, database: number, key: KeyCell): number {
   run[size] = type !== undefined ? heads.create : key.form === forms.string ? heads.string : heads.versions
   run[size + 1] = database
   let at = putRange(size + 2, page, key.keyFirst(), valueFirst)
-  if (type !== undefined) at = putItems(putText(run, at, type), type, key)
+  if (type !== undefined) at = putItems(putText(runMemory, at, type), type, key)
   else at = putRange(putSize(run, at, valueEnd - valueFirst), page, valueFirst, valueEnd)
   const expiresAt = key.expiry()
   if (expiresAt === undefined) return at

@@ -10,7 +10,10 @@ import {
   freeMemory,
   latin1FromBytes,
   latin1FromRange,
+  putCharacters,
   putLatin1,
+  stringOf,
+  type Text,
 } from '../../base/util/index.ts'
 import { type Cell, copyRange, costOf, noCell } from '../cells/index.ts'
 import type { KeyCell } from './key-cell.ts'
@@ -21,13 +24,16 @@ const wordSize = 4
 const freedPerStep = 64
 
 /** The room that `fillString` needs in a new cell. */
-export function roomFor(text: string): number {
+export function roomFor(text: Text): number {
   return text.length <= pageSize ? text.length : 0
 }
 
-export function fillString(key: KeyCell, text: string): void {
-  if (text.length > pageSize) resize(key, text.length)
-  put(key, 0, text)
+export function fillString(key: KeyCell, text: Text): void {
+  if (text.length <= pageSize) putCharacters(key.page, key.valueFirst, text)
+  else {
+    resize(key, text.length)
+    put(key, 0, stringOf(text))
+  }
   key.setSum(sumOf(key))
 }
 

@@ -2,19 +2,19 @@
 import type { MemoryView } from '../../base/util/index.ts'
 import { copyRange } from '../cells/index.ts'
 import type { TextSink } from '../pieces/index.ts'
-import type { Scalar } from './effects.ts'
+import type { Input } from './effects.ts'
 
 /** At most this many bytes of a string enter its term, evenly spaced. */
 const sampleCount = 32
 
 const double = new DataView(new ArrayBuffer(8))
 
-interface Text {
+interface Characters {
   readonly length: number
   charCodeAt(index: number): number
 }
 
-export function sumOfText(text: Text): number {
+export function sumOfText(text: Characters): number {
   const { length } = text
   const stride = ((length + sampleCount - 1) / sampleCount) | 0
   let sum = length
@@ -61,8 +61,10 @@ export function copyAndSum(
   return sum
 }
 
-export function sumOfScalar(scalar: Scalar): number {
-  return typeof scalar === 'string' ? sumOfText(scalar) : sumOfNumber(scalar)
+export function sumOfScalar(scalar: Input): number {
+  if (typeof scalar === 'string') return sumOfText(scalar)
+  if (typeof scalar === 'number') return sumOfNumber(scalar)
+  return sumOfBytes(scalar.load().bytes, scalar.first, scalar.first + scalar.length)
 }
 
 export function sumOfNumber(number: number): number {

@@ -1,9 +1,9 @@
-import { assert } from '../../base/util/index.ts'
+import { assert, type Text } from '../../base/util/index.ts'
 import type { Cell, Cells } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 import type { TypeName } from '../structures/index.ts'
 import { Collection } from './collection.ts'
-import type { Scalar } from './effects.ts'
+import type { Input, Scalar } from './effects.ts'
 import { type Form, forms, hasOtherCells, KeyCell } from './key-cell.ts'
 import { KeyHasher } from './key-hasher.ts'
 import {
@@ -46,13 +46,13 @@ export class Values {
     this.hasher = new KeyHasher(seed)
   }
 
-  newString(name: string, form: Form, text: string, expiresAt: number | undefined): Cell {
+  newString(name: Text, form: Form, text: Text, expiresAt: number | undefined): Cell {
     const key = this.key.create(name, form, roomFor(text), expiresAt)
     fillString(key, text)
     return key.cell
   }
 
-  newCollection(name: string, type: FieldsName, expiresAt: number | undefined): Cell {
+  newCollection(name: Text, type: FieldsName, expiresAt: number | undefined): Cell {
     const key = this.key.create(
       name,
       forms.collection,
@@ -105,7 +105,7 @@ export class Values {
   }
 
   /** Sets an item of the key's collection, which must exist, or removes it if `value` is undefined. Returns the old value. */
-  putItem(cell: Cell, field: Scalar, value: Scalar | undefined): Scalar | undefined {
+  putItem(cell: Cell, field: Input, value: Input | undefined): Scalar | undefined {
     const key = this.key.open(cell)
     let large = this.largeOf(key)
     if (large === undefined) {
@@ -119,7 +119,7 @@ export class Values {
   }
 
   /** Sets or removes the expiry of a field of the key's hash, which must exist. Returns the old expiry. */
-  putFieldExpiry(cell: Cell, field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
+  putFieldExpiry(cell: Cell, field: Input, expiresAt: Input | undefined): Scalar | undefined {
     const hash = this.collectionOf(this.key.open(cell)) as Collection | SmallCollection
     const large = hash instanceof SmallCollection ? this.#grow(cell, hash) : hash
     const before = large.putExpiry(field, expiresAt)

@@ -1,4 +1,4 @@
-import { finish, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { finish, type NodeId, QuorateError, stringOf } from '../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { alwaysWritableStringSizeMax } from '../commands/index.ts'
@@ -53,7 +53,7 @@ export function alwaysWritableMode(
       settings.current.policy === 'noeviction' || peers.isAlone() ? undefined : noEviction,
     prefetch(reader) {
       const coming = reader.readAhead(aheadCountMax)
-      if (coming.length > 1) storage.prefetch(coming)
+      if (coming.length > 1) storage.prefetch(coming.map((args) => args.map(stringOf)))
     },
     async settled() {
       if (!storage.isDurable && !storage.isStalled)

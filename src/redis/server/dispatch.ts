@@ -109,11 +109,11 @@ function inOwnList(reply: Reply): Replies {
 }
 
 function runsOnKeyspace(request: Request, context: Context): boolean {
-  const { command, args } = request
+  const { command, texts } = request
   // In a script, every data command runs directly: a script cannot wait, neither in XREAD nor for other nodes.
   if (context === 'lua') return command.data !== undefined
   // Only MEMORY USAGE is about a key.
-  if (command.name === 'MEMORY' && args.length > 1) return request.subcommand?.name === 'memory|usage'
+  if (command.name === 'MEMORY' && texts.length > 1) return request.subcommand?.name === 'memory|usage'
   return (
     command.kind === 'unknown' ||
     (command.data !== undefined && command.kind !== 'session' && !request.mayBlock)

@@ -70,6 +70,7 @@ export {
   isError,
   isReady,
   KeyCount,
+  lookUpCommand,
   type Message,
   ok,
   type Replies,

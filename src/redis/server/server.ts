@@ -8,7 +8,14 @@ import {
   silentLogger,
   unlimitedBudget,
 } from '../../base/io/index.ts'
-import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  bytesFromLatin1,
+  present,
+  SeededRandom,
+  type Steps,
+  stepsOf,
+  type Text,
+} from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../admin-state/index.ts'
 import { type Reply, ReplyWriter, writeReply } from '../codec/index.ts'
@@ -339,7 +346,7 @@ export class RedisServer {
     }
     const blocking = new Blocking(this.#options.time, databaseOf, this.#waits)
     const system = announce && systemKeysOn(databaseOf(systemDatabase))
-    const changed = (database: number, key: string | undefined): void => {
+    const changed = (database: number, key: Text | undefined): void => {
       if (database === systemDatabase) system?.storedHashes.clear()
       else blocking.changed(database, key)
     }

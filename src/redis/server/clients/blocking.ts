@@ -1,5 +1,5 @@
 import type { Time, Timer } from '../../../base/io/index.ts'
-import { finish, type Steps, stepsOf } from '../../../base/util/index.ts'
+import { finish, type Steps, stepsOf, stringOf, type Text } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import type { BlockingOperation } from '../../commands/index.ts'
 import type { Login } from '../access/index.ts'
@@ -95,11 +95,11 @@ export class Blocking {
   }
 
   /** Notes a change of a key, or of all keys of the database. */
-  changed(databaseNumber: number, key: string | undefined): void {
+  changed(databaseNumber: number, key: Text | undefined): void {
     if (this.#clients.size === 0) return
     const clients = this.#clients.get(databaseNumber)
     if (key === undefined) clients?.changedAll()
-    else clients?.changed(key)
+    else clients?.changed(stringOf(key))
     if (clients?.isDue === true) this.#changed.add(databaseNumber)
   }
 

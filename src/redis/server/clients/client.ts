@@ -1,5 +1,6 @@
 import type { NodeBudget } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
+import type { Text } from '../../../base/util/index.ts'
 import type { Administration, MemoryLimit, ModeName } from '../../admin-state/index.ts'
 import type { Reply, ReplyWriter, RequestReader } from '../../codec/index.ts'
 import { mayGrow, type Watch } from '../../commands/index.ts'
@@ -53,7 +54,7 @@ export interface Mode {
   mayMissWrites?(): boolean
   /** Returns an OOM error with advice, if there is any. */
   memoryAdvice?(): { readonly error: string } | undefined
-  prefetch?(reader: RequestReader): void
+  prefetch?(reader: RequestReader<Text>): void
   /** Resolves when the replies so far may leave. */
   settled?(): Promise<void>
 }
@@ -100,7 +101,7 @@ export interface Engine {
   watch(): Watch
   readonly peers: Peers
   /** Call it for each change of a key. Without a key, the whole database has changed. */
-  changed(database: number, key: string | undefined): void
+  changed(database: number, key: Text | undefined): void
   /** Only a leader of consistent databases has these three. */
   readonly system: SystemKeys | undefined
   readonly announce: ConsistentBackend['announce'] | undefined

@@ -73,13 +73,13 @@ function runObserved(
 /** Returns the reply in the shape of the client's protocol version. A script converts it for the version that it has chosen. */
 function inVersion(
   call: Call,
-  { command, args }: Request,
+  request: Request,
   context: Context,
   work: Reply | Steps<Reply>,
 ): Reply | Steps<Reply> {
-  const inResp2 = command.data?.inResp2
+  const inResp2 = request.command.data?.inResp2
   if (inResp2 === undefined || call.client.version === 3 || context === 'lua') return work
-  return afterSteps<Reply, Reply>(work, (reply) => (isList(reply) ? inResp2(reply, args) : reply))
+  return afterSteps<Reply, Reply>(work, (reply) => (isList(reply) ? inResp2(reply, request.args) : reply))
 }
 
 /** Whether `work` is certainly a finished reply and no error. It recognizes only the usual replies, by their type or identity. */

@@ -21,7 +21,7 @@ export {
   entries,
   namesIn,
 } from './command-entries.ts'
-export type { CommandInfo } from './command-table.ts'
+export { type CommandInfo, lookUpCommand } from './command-table.ts'
 export { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 export { holdsTooMuch, noLogin, notAllowed, syntaxError, unknownSubcommand } from './errors.ts'
 export { argumentBytes, commonSlot, Request } from './request.ts'
