@@ -143,8 +143,14 @@ export class LeaderlessCluster {
       ask: (to, bytes, options) => this.#ask({ member, process }, to, bytes, options),
     }
     const peers = { isInContact: () => true }
-    const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed, peers }
-    const liveness = new Liveness({ time, rpc: { call: members.ask }, nodes: members, node })
+    const group = { nodeId: member.id, clusterId: 1n }
+    const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed, peers, group }
+    const liveness = new Liveness({
+      time,
+      rpc: { call: members.ask },
+      nodes: { list: members.list, all: () => [] },
+      node,
+    })
     const data = await openRedisData({
       time,
       logger: silentLogger,

@@ -9,7 +9,6 @@ import {
   type RetryOptions,
   type Route,
 } from '../rpc/index.ts'
-import { confirmCatalog } from './messages.ts'
 
 interface CoreCallsOptions {
   readonly time: Time
@@ -162,14 +161,6 @@ export class CoreCalls {
   /** The core nodes that are connected. */
   reachable(): readonly NodeId[] {
     return this.#members().filter((id) => this.#options.node.unreachableMs(id) === 0)
-  }
-
-  /** Whether one of these core nodes completes a linearizable read in time. */
-  isCurrent(ids: readonly NodeId[], timeoutMs: number): Promise<boolean> {
-    return Promise.any(ids.map((id) => this.at(id, confirmCatalog, undefined, timeoutMs))).then(
-      () => true,
-      () => false,
-    )
   }
 
   #members(): readonly NodeId[] {

@@ -11,8 +11,9 @@ function open(...unreachableMs: number[]) {
   const peer = { isUp: true, probes: 0, ids: [1n, 2n, 3n] }
   const liveness = new Liveness({
     time: new SimulatedMachine({ name: 'a', scheduler, network, random }).boot().time,
-    nodes: { list: () => ({ ids: peer.ids, removed: [] }) },
+    nodes: { list: () => ({ ids: peer.ids, removed: [] }), all: () => [] },
     node: {
+      group: { nodeId: 1n, clusterId: 1n },
       lastingVoters: peer.ids,
       unreachableMs: (id) => unreachableMs[Number(id) - 1] ?? 0,
       fail: assert.ifError,

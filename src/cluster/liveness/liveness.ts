@@ -2,19 +2,35 @@ import type { Time, Timer } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
 import { binaryCodec, callNode, emptyCodec, type Method, type NodeRpc, rpcKinds } from '../rpc/index.ts'
+import { type DirectReport, fetchDirectReport, type HttpGet } from './direct-report.ts'
+import { repeatProbe } from './repeat.ts'
+import { type VoterCalls, VoterLiveness } from './voters.ts'
+
+interface KnownNode {
+  readonly id: NodeId
+  readonly role: 'voter' | 'learner' | 'data'
+  /** The main process of a role process. */
+  readonly partOf?: NodeId | undefined
+  readonly clientUrls: readonly string[]
+}
 
 export interface LivenessOptions {
   readonly time: Time
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly node: Pick<QuorateNode<unknown>, 'lastingVoters' | 'unreachableMs' | 'fail'> & {
+    readonly group: { readonly nodeId: NodeId; readonly clusterId: bigint }
     readonly peers: { isInContact(id: NodeId): boolean }
   }
   readonly nodes: {
     list(): MemberIds
+    all(): readonly KnownNode[]
     /** The voters of the core, if this node has data nodes among its peers. */
     readonly votersBesideDataNodes?: readonly NodeId[] | undefined
   }
   readonly gossip?: { readonly goesOn: boolean }
+  /** Only on a data node with roles, and on a role process. */
+  readonly coreCalls?: VoterCalls | undefined
+  readonly httpGet?: HttpGet | undefined
 }
 
 /** A node counts as offline after this long without a connection, so that a quick restart does not count. */
@@ -54,15 +70,21 @@ export const listContacts: Method<'node', void, readonly NodeId[]> = {
 
 /** Failure detection for routing, placement and readiness. The evidence of each method fits the cost of a wrong verdict. */
 export class Liveness {
+  /** Only on a data node with roles, and on a role process. */
+  readonly voters: VoterLiveness | undefined
   readonly #options: LivenessOptions
   readonly #respondedMs = new Map<NodeId, number>()
   /** The nodes that count as unreachable, each with the timer of its next probe. */
   readonly #suspects = new Map<NodeId, Timer>()
   readonly #probes = new Map<NodeId, Promise<boolean>>()
+  /** The nodes that the witness reaches. Undefined until it has been asked about the current loss of contact. */
+  #witnessed: ReadonlySet<NodeId> | undefined
+  #isAskingWitness = false
   #isStopped = false
 
   constructor(options: LivenessOptions) {
     this.#options = options
+    this.voters = options.coreCalls && new VoterLiveness(options.coreCalls, options.time)
   }
 
   /** Whether gossip puts this node on the side of a network partition that the split rule stops. */
@@ -90,23 +112,25 @@ export class Liveness {
     return this.#options.node.peers.isInContact(id)
   }
 
-  /**
-   * Resolves with the nodes that are in contact with `witness`, and so are running. A witness that is down or starting vouches
-   * for nobody. Gossip is too slow for this: it takes seconds to declare a node failed, or to tell a new node of the others.
-   */
-  async contactsOf(witness: NodeId): Promise<readonly NodeId[]> {
-    try {
-      return await callNode(this.#options.rpc, witness, listContacts, undefined, contactsTimeoutMs)
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      return []
-    }
+  /** Whether a member that this node does not reach may be running. False if the witness does not reach it either. */
+  mayRun(member: NodeId): boolean {
+    return this.#witnessed?.has(member) !== false
   }
 
-  /**
-   * Whether a request sent now is likely to arrive. A lost write has an unknown outcome, so a quiet node is probed first. Gossip
-   * cannot tell: it is slower, and counts a node as alive that only others reach.
-   */
+  /** Updates `mayRun`: asks the witness again while it is needed, and otherwise forgets its last response. */
+  updateWitnessed(isNeeded: boolean): void {
+    if (!isNeeded) this.#witnessed = undefined
+    else if (!this.#isAskingWitness) void this.#askWitness()
+  }
+
+  /** Asks a member at its client URLs, and resolves within a second. Undefined: the member is down or out of reach. */
+  async directReport(id: NodeId): Promise<DirectReport | undefined> {
+    const { httpGet, node, nodes } = this.#options
+    const member = nodes.all().find((each) => each.id === id)
+    return httpGet && member && (await fetchDirectReport(httpGet, node.group.clusterId, member))
+  }
+
+  /** Whether a request sent now is likely to arrive. A quiet node is probed first. */
   isReachable(id: NodeId): boolean | Promise<boolean> {
     const quietMs = this.#options.time.monotonicMs() - (this.#respondedMs.get(id) ?? Number.NEGATIVE_INFINITY)
     return !this.#suspects.has(id) && (quietMs < quietMsMax || this.#probe(id))
@@ -116,22 +140,17 @@ export class Liveness {
   whileReachable(id: NodeId, response: Promise<Uint8Array>): Promise<Uint8Array | undefined> {
     const { time } = this.#options
     return new Promise((resolve, reject) => {
-      let isPending = true
-      const check = (): void => {
-        this.#probe(id).then((isReachable) => {
-          if (!isReachable) resolve(undefined)
-          else if (isPending) timer = time.startTimer(quietMsMax, check)
-        }, reject)
+      const probed = (isReachable: boolean): void => {
+        if (isReachable) return
+        stopProbing()
+        resolve(undefined)
       }
-      let timer = time.startTimer(quietMsMax, check)
+      const stopProbing = repeatProbe(time, quietMsMax, () => this.#probe(id).then(probed, reject))
       const responded = (bytes: Uint8Array): void => {
         this.#responded(id)
         resolve(bytes)
       }
-      response.then(responded, reject).finally(() => {
-        isPending = false
-        timer.cancel()
-      })
+      response.then(responded, reject).finally(stopProbing)
     })
   }
 
@@ -149,6 +168,24 @@ export class Liveness {
   stop(): void {
     this.#isStopped = true
     for (const timer of this.#suspects.values()) timer.cancel()
+  }
+
+  /** The witness of a role process is its main process, and otherwise a voter. A silent one vouches for nobody. */
+  async #askWitness(): Promise<void> {
+    const { rpc, node, nodes } = this.#options
+    const witness =
+      nodes.all().find(({ id }) => id === node.group.nodeId)?.partOf ??
+      nodes.all().find(({ id, role }) => role === 'voter' && this.isInContact(id))?.id
+    let contacts: readonly NodeId[] = []
+    this.#isAskingWitness = true
+    try {
+      if (witness !== undefined)
+        contacts = await callNode(rpc, witness, listContacts, undefined, contactsTimeoutMs)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+    }
+    this.#witnessed = new Set(contacts)
+    this.#isAskingWitness = false
   }
 
   /** Resolves with whether the node responds to a probe. Concurrent callers share one probe. */

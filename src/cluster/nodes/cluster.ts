@@ -11,7 +11,7 @@ import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
 import { type CatalogCopy, type CoreCalls, FeedSource } from '../feed/index.ts'
-import { GossipMember, Liveness, listContacts } from '../liveness/index.ts'
+import { GossipMember, type HttpGet, Liveness, listContacts } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { bytesCodec, callNode, type Method, NodeRpc, PiecedRpc, rpcKinds, serve } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
@@ -69,6 +69,8 @@ export interface ClusterOptions extends ProcessOptions {
   readonly commit?: string | undefined
   /** Decides which side of a network partition goes on. The other side has `Liveness.isCutOff`. */
   readonly splitRule: SplitRule
+  /** Reaches the client URLs of other members. Without it, no member gives a direct report. */
+  readonly httpGet?: HttpGet | undefined
 }
 
 /** The cluster, as one node sees and reaches it. */
@@ -116,7 +118,8 @@ export function openCluster(given: ClusterOptions): Cluster {
   const options = { ...given, catalog, isOutsideCore }
   const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
-  const liveness = new Liveness({ time, rpc, node, nodes, gossip })
+  const coreCalls = hasRoles ? dataNode?.core : undefined
+  const liveness = new Liveness({ time, rpc, node, nodes, gossip, coreCalls, httpGet: given.httpGet })
   serve(rpc, listContacts, () => nodes.all().flatMap(({ id }) => (liveness.isInContact(id) ? [id] : [])))
   const placement = openPlacement({ ...options, rpc, nodes })
   const changes = (): CatalogChange[] => recordChanges(catalog, self, description())
@@ -135,7 +138,7 @@ export function openCluster(given: ClusterOptions): Cluster {
     ...placement,
     rpc,
     catalog,
-    coreCalls: hasRoles ? dataNode?.core : undefined,
+    coreCalls,
     nodes,
     clusterVersion,
     liveness,

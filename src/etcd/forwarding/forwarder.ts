@@ -12,7 +12,6 @@ import {
 import { toGrpcError } from '../server/index.ts'
 import { bufferBytesMax, type StepResponse, stepWaitMs } from './messages.ts'
 import { RemoteCall, type RemoteCallOptions } from './remote-call.ts'
-import { VoterCheck } from './voter-check.ts'
 
 /** Unary methods that may run twice. */
 const readPaths =
@@ -22,7 +21,6 @@ const callsMax = 4_096
 
 /** Returns services with the methods of `services`, which pass every call to a voter. */
 export function forwardedServices(services: GrpcServices, options: RemoteCallOptions): GrpcServices {
-  const check = new VoterCheck(options)
   let count = 0
   const counted = async <Result>(remote: RemoteCall, work: () => Promise<Result>): Promise<Result> => {
     if (count >= callsMax)
@@ -39,7 +37,7 @@ export function forwardedServices(services: GrpcServices, options: RemoteCallOpt
   const forwarded = (method: GrpcMethod): GrpcMethod => {
     if (method.kind === 'unary') {
       const handle = (request: Uint8Array, call: GrpcUnaryCall): Promise<Uint8Array> => {
-        const remote = new RemoteCall(call, options, check)
+        const remote = new RemoteCall(call, options)
         return counted(remote, () => forwardUnary(remote, request, call)).catch((error: unknown) => {
           throw toGrpcError(error, readPaths.test(call.path) ? 'read' : 'write')
         })
@@ -47,7 +45,7 @@ export function forwardedServices(services: GrpcServices, options: RemoteCallOpt
       return { ...method, handle }
     }
     const handle = (stream: GrpcStream): void => {
-      const remote = new RemoteCall(stream, options, check)
+      const remote = new RemoteCall(stream, options)
       const relay = new StreamRelay(remote, stream, options.time)
       counted(remote, () => relay.run()).catch((error: unknown) => stream.fail(toGrpcError(error, 'read')))
     }

@@ -12,8 +12,7 @@
  * 4. A call that waits for changes ends with Unavailable if its voter falls behind the others. It is never moved: only the client
  *    knows what it has received and whether it still waits.
  *
- * Files in reading order: `messages`, `forwarder` with `remote-call` and `voter-check` (data node), `call-host` with
- * `hosted-call` (voter).
+ * Files in reading order: `messages`, `forwarder` with `remote-call` (data node), `call-host` with `hosted-call` (voter).
  */
 export { CallHost } from './call-host.ts'
 export { forwardedServices } from './forwarder.ts'

@@ -1,6 +1,7 @@
 import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
 import { type ErrorCode, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
+import type { VoterLiveness } from '../../cluster/liveness/index.ts'
 import { type GrpcCall, grpcStatus, guardOf } from '../../net/grpc/index.ts'
 import {
   forwardStep,
@@ -10,10 +11,10 @@ import {
   type StepResponse,
   stepWaitMs,
 } from './messages.ts'
-import type { VoterCheck } from './voter-check.ts'
 
 export interface RemoteCallOptions {
-  readonly core: Pick<CoreCalls, 'current' | 'at' | 'skip' | 'isCurrent' | 'reachable'>
+  readonly core: Pick<CoreCalls, 'current' | 'at' | 'skip'>
+  readonly voters: Pick<VoterLiveness, 'onBehind'>
   readonly time: Time
   readonly entropy: Entropy
 }
@@ -23,7 +24,10 @@ const metadataNames = [
   ...['token', 'authorization', 'hasleader', 'quorate-deadline'],
   ...['quorate-session', 'quorate-request', 'quorate-answered-below', 'quorate-min-revision'],
 ]
-/** Methods whose clients wait for changes in the cluster, so their voter must stay current. A download does not need that. */
+/**
+ * Methods whose clients wait for changes in the cluster, so they would stay open and silent at a voter that is behind. While no
+ * voter is current, they stay open, as in etcd.
+ */
 const waitingPaths = /\/(?:Watch|LeaseKeepAlive|Lock|Campaign|Observe)$/
 const notRunCodes: readonly ErrorCode[] = ['no-leader', 'unimplemented']
 const lostCodes: readonly ErrorCode[] = ['timeout', 'connection-lost']
@@ -41,22 +45,20 @@ export class RemoteCall {
   readonly #abandon: (error: QuorateError) => void
   readonly #call: GrpcCall
   readonly #options: RemoteCallOptions
-  readonly #check: VoterCheck
   readonly #isWaiting: boolean
   /** The voter and the call's id there, as long as the call may be open at that voter. */
   #at: { readonly voter: NodeId; readonly id: string } | undefined
-  #stopChecking: (() => void) | undefined
+  #stopWatching: (() => void) | undefined
   /** The buffer of a message that has arrived only in part. */
   #partial: Uint8Array | undefined
   #isCancelled = false
 
-  constructor(call: GrpcCall, options: RemoteCallOptions, check: VoterCheck) {
+  constructor(call: GrpcCall, options: RemoteCallOptions) {
     const { promise, reject } = Promise.withResolvers<never>()
     this.abandoned = promise
     this.#abandon = reject
     this.#call = call
     this.#options = options
-    this.#check = check
     this.#isWaiting = waitingPaths.test(call.path)
   }
 
@@ -121,7 +123,9 @@ export class RemoteCall {
     })
     this.#at = { voter, id }
     if (this.#isWaiting)
-      this.#stopChecking = this.#check.add(voter, () => this.#abandon(lostError('it is behind the others')))
+      this.#stopWatching = this.#options.voters.onBehind(voter, () =>
+        this.#abandon(lostError('it is behind the others')),
+      )
     const opening: Step = {
       kind: 'open',
       id,
@@ -151,7 +155,7 @@ export class RemoteCall {
   #leaveVoter(): void {
     const at = this.#at
     this.#at = undefined
-    this.#stopChecking?.()
+    this.#stopWatching?.()
     if (at !== undefined) this.#send(at.voter, { kind: 'cancel', id: at.id }, []).catch(() => undefined)
   }
 

@@ -8,7 +8,7 @@ import { SlowDisk } from './slow-disk.ts'
 
 interface DegradationOptions {
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'avoidAsLeaders'>
-  readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'liveness' | 'coreCalls'>
+  readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'liveness'>
   readonly time: Time
   readonly logger: Logger
 }

@@ -1,13 +1,14 @@
 import { outagesOf } from '../../base/outages/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
+import type { DirectReport } from '../../cluster/liveness/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
 import { everyKey, plainRange } from '../../etcd/mvcc/index.ts'
 import { CallCounts } from '../../net/grpc/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
 import type { ProcessRestarts } from '../checkup/index.ts'
-import { type DirectReport, directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
+import { directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { backupFamilies } from './backup-metrics.ts'
 import { budgetFamilies, degradationFamily } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
@@ -112,7 +113,7 @@ export class ServerMonitor implements StatusSource {
     const databases = wired.redis?.status()
     const own = node.group.status()
     // A data member leads a private group 0, which means nothing to the cluster.
-    const leader = cluster.coreCalls?.isLost ? noNode : own.leader
+    const leader = cluster.liveness.voters?.isLost ? noNode : own.leader
     const group = wired.isOutsideCore ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
     const damage = damageOf(wired)
     const { total, used, jobs } = backend.sizeBytes()
@@ -141,7 +142,10 @@ export class ServerMonitor implements StatusSource {
         redis: { connections: redis.counts.connections, keys: keyCountsOf(redis, databases)[0] ?? 0 },
       }),
       ...(databases && { redisDatabases: databases }),
-      warnings: [...(wired.redis?.warnings ?? []), ...(cluster.coreCalls?.isLost ? [coreLostWarning] : [])],
+      warnings: [
+        ...(wired.redis?.warnings ?? []),
+        ...(cluster.liveness.voters?.isLost ? [coreLostWarning] : []),
+      ],
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),

@@ -1,7 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { formatId } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
-import { type DirectReport, directReportPath, etcdVersion, type ProbedMember } from '../wiring/index.ts'
+import { type DirectReport, directReportPath } from '../../cluster/liveness/index.ts'
+import { etcdVersion, type ProbedMember } from '../wiring/index.ts'
 import type { HttpHandler } from './http-listener.ts'
 import { metricTextType } from './metric-text.ts'
 import {

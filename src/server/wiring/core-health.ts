@@ -1,5 +1,6 @@
 import { isQuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
+import type { VoterLiveness } from '../../cluster/liveness/index.ts'
 import {
   booleanCodec,
   emptyCodec,
@@ -22,29 +23,31 @@ const isCoreFull: Method<'voter', void, boolean> = {
 
 /** On a data node, whose own group 0 is private: the health of the voters to which it forwards etcd calls. */
 export class CoreHealth {
-  readonly #core: Pick<CoreCalls, 'isLost' | 'reachable' | 'isCurrent' | 'at'>
+  readonly #core: Pick<CoreCalls, 'at'>
+  readonly #voters: VoterLiveness
 
-  constructor(core: Pick<CoreCalls, 'isLost' | 'reachable' | 'isCurrent' | 'at'>) {
+  constructor(core: Pick<CoreCalls, 'at'>, voters: VoterLiveness) {
     this.#core = core
+    this.#voters = voters
   }
 
-  /** Whether the core has a leader. Without one, voters refuse this node's polls for the catalog, so the core counts as lost. */
+  /** Whether the core has a leader. */
   get hasLeader(): boolean {
-    return !this.#core.isLost
+    return !this.#voters.isLost
   }
 
   checkSerializableRead(): string | undefined {
-    return this.#core.reachable().length > 0 ? undefined : 'this data node reaches no voter'
+    return this.#voters.reachable().length > 0 ? undefined : 'this data node reaches no voter'
   }
 
   async checkLinearizableRead(timeoutMs: number): Promise<string | undefined> {
-    const isCurrent = await this.#core.isCurrent(this.#core.reachable(), timeoutMs)
+    const isCurrent = await this.#voters.isAnyCurrent(this.#voters.reachable(), timeoutMs)
     return isCurrent ? undefined : 'no voter that this data node reaches has a majority'
   }
 
   /** Whether the voters refuse writes for lack of space. A voter that is silent does not count. */
   async isFull(): Promise<boolean> {
-    const responses = this.#core.reachable().map((id) =>
+    const responses = this.#voters.reachable().map((id) =>
       this.#core.at(id, isCoreFull, undefined, spaceTimeoutMs).catch((error: unknown) => {
         if (!isQuorateError(error)) throw error
         return false

@@ -1,11 +1,9 @@
 /**
- * A member that is silent on its peer port is down or cut off, and the others cannot tell which. So before `auth enable` or a
- * removal goes on without it, they ask at its client URLs too. A response can only stop the call: it proves that the member runs,
- * and that the call would have a wrong result.
- *
- * `Liveness` cannot tell: all its evidence comes through peer ports, and the report has what changed after the contact was lost.
+ * What a member says in its direct report, and the guards of a removal that use it. A report can only stop a call: it proves
+ * that the silent member runs, and that the call would have a wrong result.
  */
-import { formatId, isQuorateError, type NodeId, parseShaped, QuorateError } from '../../base/util/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { DirectReport } from '../../cluster/liveness/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
 import type { NodeAccess } from '../../etcd/server/index.ts'
 import type { Databases } from '../redis/index.ts'
@@ -17,23 +15,10 @@ interface Reporting extends Pick<GroupZero, 'node'> {
   readonly redis: Databases | undefined
 }
 
-interface Asking extends Pick<GroupZero, 'node'> {
+interface Asking {
   readonly platform: NodePlatform
   readonly cluster: Cluster
 }
-
-/** The body of `GET /direct-report`, as JSON. It needs no login. */
-export interface DirectReport {
-  readonly clusterId: string
-  readonly memberId: string
-  readonly needsLogin: boolean
-  /** The member has acknowledged always-writable Redis writes since its start, and no other has confirmed the last one. */
-  readonly hasUnreplicatedWrites: boolean
-}
-
-export const directReportPath = '/direct-report'
-const responseMsMax = 900
-const urlsMax = 4
 
 export function directReportOf({ node, access, redis }: Reporting): DirectReport {
   return {
@@ -44,27 +29,12 @@ export function directReportOf({ node, access, redis }: Reporting): DirectReport
   }
 }
 
-/** Asks a member at its client URLs, and resolves within a second. Undefined: the member is down or out of reach. */
-export async function askDirectly(
-  { platform, node, cluster }: Asking,
-  id: NodeId,
-): Promise<DirectReport | undefined> {
-  const urls = cluster.nodes.get(id)?.clientUrls.slice(0, urlsMax) ?? []
-  const texts = await Promise.all(urls.map((url) => platform.httpGet?.(url, directReportPath, responseMsMax)))
-  // A URL such as that of localhost may lead to another node.
-  return texts
-    .map(parseReport)
-    .find(
-      (report) => report?.memberId === formatId(id) && report.clusterId === formatId(node.group.clusterId),
-    )
-}
-
 /** Resolves with a warning when a member that could not be drained may be removed. Error: `cluster-unhealthy`. */
 export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<string | undefined> {
   const member = wired.cluster.nodes.get(id)
   if (member === undefined) return undefined
   const name = member.name || formatId(id)
-  if ((await askDirectly(wired, id))?.hasUnreplicatedWrites === true)
+  if ((await wired.cluster.liveness.directReport(id))?.hasUnreplicatedWrites === true)
     throw new QuorateError(
       'cluster-unhealthy',
       `member ${name} runs but is cut off, and has Redis writes that no other member has: ` +
@@ -92,14 +62,4 @@ export function withUnreplicatedWrites(error: unknown, wired: Reporting | undefi
       'To read them, start it where it cannot reach the cluster.',
     { cause: error },
   )
-}
-
-function parseReport(text: string | undefined): DirectReport | undefined {
-  if (text === undefined) return undefined
-  try {
-    return parseShaped<DirectReport>(text, { clusterId: 'string', memberId: 'string' }, 'direct report')
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    return undefined
-  }
 }

@@ -41,8 +41,9 @@ export function etcdServicesOf(
     wired.parts.add(new CallHost({ ...platform, services, group: node.group, rpc: cluster.rpc }))
     return services
   }
-  if (cluster.coreCalls !== undefined)
-    return forwardedServices(services, { ...platform, core: cluster.coreCalls })
+  const [core, { voters }] = [cluster.coreCalls, cluster.liveness]
+  if (core !== undefined && voters !== undefined)
+    return forwardedServices(services, { ...platform, core, voters })
   return new Map([...services].map(([path, method]) => [path, refused(method)]))
 }
 

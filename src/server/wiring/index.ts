@@ -25,7 +25,7 @@ export type {
   NodeConfig,
   NodePlatform,
 } from './contract.ts'
-export { type DirectReport, directReportOf, directReportPath } from './direct-report.ts'
+export { directReportOf } from './direct-report.ts'
 export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'
 export { founderWarningOf, wasSecondCluster } from './founder.ts'
 export { openGroupZero } from './group-zero.ts'

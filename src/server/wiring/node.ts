@@ -31,7 +31,7 @@ import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis
 import { AutoCompaction } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
-import { askDirectly, withUnreplicatedWrites } from './direct-report.ts'
+import { withUnreplicatedWrites } from './direct-report.ts'
 import { watchFounder } from './founder.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
@@ -216,8 +216,8 @@ export class WiredNode implements GroupZero {
     this.processes = processes
     const degradation = new Degradation({ ...platform, node, cluster: this.cluster })
     this.degradation = degradation
-    const { coreCalls } = this.cluster
-    const dataNode = coreCalls && new CoreHealth(coreCalls)
+    const { coreCalls, liveness } = this.cluster
+    const dataNode = coreCalls && liveness.voters && new CoreHealth(coreCalls, liveness.voters)
     this.health = parts.add(
       new MemberHealth({ ...common, processes, degradation, quota: this.quota, dataNode }),
     )
@@ -400,8 +400,7 @@ function accessOf({ catalog, platform, node, cluster, isOutsideCore, parts }: Wi
     // A node outside the core stores its copy before it shows it.
     isDurable: () => isOutsideCore || node.marks.durableAppliedIndex >= control.version,
     isConnected: (id) => node.unreachableMs(id) === 0,
-    servesWithoutLogin: async (id) =>
-      (await askDirectly({ platform, node, cluster }, id))?.needsLogin === false,
+    servesWithoutLogin: async (id) => (await cluster.liveness.directReport(id))?.needsLogin === false,
     onConnected(listener) {
       node.peers.onConnected = listener
     },
