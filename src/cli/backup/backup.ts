@@ -3,14 +3,14 @@ import { isStoreUrl, parseStoreUrl } from '../../base/io/index.ts'
 import { print, printMessage } from '../../base/terminal/index.ts'
 import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.ts'
 import { contentLines, type Manifest, saveInDirectory, saveInStore } from '../../server/backup/files/index.ts'
-import { hasData } from '../../server/backup/increments/index.ts'
-import { ageWarning, type CheckedBackup, restoreBackup, timeText } from '../../server/backup/restore/index.ts'
-import { describeOfflinePart, openBackupStore } from '../../server/backup/store/index.ts'
+import { ageWarning, type CheckedBackup, restoreBackup } from '../../server/backup/restore/index.ts'
+import { openBackupStore } from '../../server/backup/store/index.ts'
 import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import { printJson } from '../shared/output.ts'
+import { runList } from './list.ts'
 import { findCluster } from './member-source.ts'
 import { keyFileOf, warn, withCheckedBackup } from './open-backup.ts'
 import { memberArguments, reserveCluster, restoreByFlags, restoreFlags } from './restore-flags.ts'
@@ -97,43 +97,6 @@ function retentionMsOf(args: ClientArguments): number | undefined {
     'flag-invalid',
     `--retention must be a duration with a unit, such as 7d, not "${given}"`,
   )
-}
-
-async function runList(args: ClientArguments, url: string): Promise<void> {
-  const store = await openBackupStore(url, undefined)
-  const index = await store.index()
-  const backups = index.backups.map(({ number, beganMs, endedMs, bytes, older }) => ({
-    number,
-    savedAt: timeText(beganMs),
-    endedAt: timeText(endedMs),
-    bytes,
-    older,
-  }))
-  const isEncrypted = index.keyId !== undefined
-  const link = index.backups.at(-1)?.timeline
-  // Errors in the timeline are ignored: a list must work without the key, and `status` reports damage.
-  const readEnd = async () =>
-    (isEncrypted ? await openBackupStore(url, keyFileOf(args)) : store).timeline.newest(link)
-  const commit = link && (await readEnd().catch(() => undefined))
-  const newest = commit?.cursor.older?.filter(hasData) ?? []
-  if (args.isJson)
-    return printJson({
-      cluster: index.cluster,
-      isEncrypted,
-      backups,
-      ...(newest.length > 0 && { older: newest }),
-    })
-  printTable(
-    ['NUMBER', 'BEGAN', 'ENDED', 'BYTES'],
-    backups.map(({ older: _, ...row }) => Object.values(row)),
-  )
-  const notes = [
-    ...backups.flatMap(({ number, older = [] }) =>
-      older.map((part) => `Backup ${number} has the offline ${describeOfflinePart(part)}`),
-    ),
-    ...newest.map((part) => `The newest state has the offline ${describeOfflinePart(part)}`),
-  ]
-  if (notes.length > 0) printLines(notes)
 }
 
 function runStatus(args: ClientArguments, place: string): Promise<void> {

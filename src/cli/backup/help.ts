@@ -9,7 +9,7 @@ keys, leases, users, job queues, topics, offsets, schemas and Redis data.
 
 Usage:
   quorate backup save PLACE [--endpoints URL]     while clients go on; it needs a majority of every group
-  quorate backup list s3://BUCKET/PREFIX [--json] shows the times of all whole backups there
+  quorate backup list s3://BUCKET/PREFIX [--json] shows the times of all backups there, and how far increments continue each
   quorate backup status PLACE [--json]            reads all files of one backup, and summarizes them
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data
   quorate backup restore PLACE --data-dir PATH    creates the data directory of one member

@@ -163,6 +163,15 @@ class Story {
     return result
   }
 
+  /** The count that a restore gives at the time up to which each base is said to reach. */
+  async reachedCounts(): Promise<(number | undefined)[]> {
+    const links = (await this.store.index()).backups.filter(isBase).map(({ timeline }) => timeline)
+    const counts: (number | undefined)[] = []
+    for (const commit of await this.store.timeline.reaches(links))
+      counts.push(commit && (await this.restore(commit.endedMs)))
+    return counts
+  }
+
   async #countIn({ backup, stored, addIncrements }: StateSource): Promise<number> {
     this.readBases.push(backup.number)
     for (const { path } of stored.files()) await buffer(stored.read(`${stored.path}/${path}`))
@@ -383,7 +392,20 @@ test('the next writer continues the last increment that is left, whichever newer
     await story.start()
     assert.deepEqual([await story.restore(), story.problems, story.readBases], [6, [], [1]])
     assert.match(story.record.loss?.problem ?? '', /has lost|0006 is damaged/)
+    assert.deepEqual(await story.reachedCounts(), [6])
   }
+})
+
+test('a base reaches to the next one, to the newest increment, or to a missing piece', async () => {
+  const story = new Story(randomBytes(32))
+  await story.start(100_000, 3_600_000)
+  await story.countTo(15)
+  const [, second = assert.fail()] = (await story.store.index()).backups.filter(isBase)
+  assert.deepEqual(await story.reachedCounts(), [await story.restore(second.endedMs), await story.restore()])
+  story.lose(/^timeline\/0+4$/)
+  assert.deepEqual(await story.reachedCounts(), [2, await story.restore()])
+  story.lose(new RegExp(pieceKeys(second.timeline.exact, second.timeline.exact).join()))
+  assert.deepEqual(await story.reachedCounts(), [2, undefined])
 })
 
 test('a store that has lost all increments gets a new base, and one that has lost its index gets the copy', async () => {

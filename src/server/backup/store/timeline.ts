@@ -127,7 +127,51 @@ export class Timeline {
 
   /** The commit of the last increment. Undefined if its head cannot be read. */
   async newest(link: TimelineLink | undefined): Promise<Commit | undefined> {
-    const head = await this.#readHead(await this.#last(link))
+    return await this.#commitUpTo(await this.#last(link))
+  }
+
+  /**
+   * Returns for each base the last increment that a replay reaches, before a piece is missing or the next base takes over.
+   * Undefined if there is none, or its head cannot be read. It reads only a few heads, so it does not notice other damage.
+   */
+  async reaches(links: readonly TimelineLink[]): Promise<readonly (Commit | undefined)[]> {
+    const numbers = await Array.fromAsync(this.#numbersFrom(links[0]?.first ?? 1))
+    const stored = new Set(numbers)
+    const reachOf = async ({ first, exact }: TimelineLink, at: number): Promise<Commit | undefined> => {
+      const reached = await this.#lastConnected(stored, first, links[at + 1]?.exact ?? numbers.at(-1) ?? 0)
+      return reached < exact ? undefined : await this.#commitUpTo(reached)
+    }
+    const commits: (Commit | undefined)[] = []
+    for (let at = 0; at < links.length; at += prefetchedHeadsMax) {
+      const batch = links.slice(at, at + prefetchedHeadsMax)
+      commits.push(...(await Promise.all(batch.map((link, offset) => reachOf(link, at + offset)))))
+    }
+    return commits
+  }
+
+  /** Returns the last of the pieces from `first` to `last` that no missing piece separates from `first`, or else 0. */
+  async #lastConnected(stored: ReadonlySet<number>, first: number, last: number): Promise<number> {
+    let reached = 0
+    let lost: { readonly number: number } | undefined
+    for (let number = first; number <= last; number++) {
+      if (!stored.has(number)) {
+        lost ??= { number }
+        continue
+      }
+      if (lost !== undefined) {
+        const head = await this.#readHead(number)
+        if (head === undefined || isMiddlePiece(head)) continue
+        if (needsLost(head, lost)) break
+        lost = undefined
+      }
+      reached = number
+    }
+    return reached
+  }
+
+  /** The commit of the last increment that ends in this piece or before it. */
+  async #commitUpTo(number: number): Promise<Commit | undefined> {
+    const head = await this.#readHead(number)
     return head?.commit ?? (head && (await this.#readHead(head.previous)))?.commit
   }
 
@@ -243,9 +287,8 @@ export class Timeline {
       }
       const piece = shifted(read, shiftsMs.get(read.number) ?? 0)
       if (lost !== undefined) {
-        // A later piece of an incomplete increment is skipped, unless it commits that increment.
-        if (piece.first !== piece.number && piece.commit === undefined) continue
-        if (piece.first !== piece.number || piece.previous === 0 || piece.previous >= lost.number) break
+        if (isMiddlePiece(piece)) continue
+        if (needsLost(piece, lost)) break
         lost = undefined
       }
       if (piece.commit && piece.number >= link.exact)
@@ -320,6 +363,16 @@ export class Timeline {
   #damaged(number: number, problem: string): QuorateError {
     return new QuorateError('data-damaged', `${this.url}/${keyOf(number)} is damaged: ${problem}`)
   }
+}
+
+/** Whether the piece neither begins nor commits its increment. After a loss it is skipped: the attempt may have failed. */
+function isMiddlePiece({ first, number, commit }: PieceHead): boolean {
+  return first !== number && commit === undefined
+}
+
+/** Whether a piece after a lost one needs that. It does not if it begins an increment that continues from before the loss. */
+function needsLost(piece: PieceHead, lost: { readonly number: number }): boolean {
+  return piece.first !== piece.number || piece.previous === 0 || piece.previous >= lost.number
 }
 
 function shifted(piece: Piece, byMs: number): Piece {
