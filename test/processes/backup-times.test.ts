@@ -8,8 +8,9 @@ import { isLeftOut } from '../support/slow.ts'
 import { planCluster, startProgram, temporaryDirectory } from './harness.ts'
 
 const deadlineMs = 120_000
+const hourMs = 3_600_000
 
-test('the commands show how far a continuous backup goes', async (t) => {
+test('the commands show how far a continuous backup goes, and that it has stopped', async (t) => {
   if (isLeftOut(t)) return
   const url = pathToFileURL(temporaryDirectory(t)).href
   const node = (await planCluster(t, 1, [`--backup-url=${url}`, '--backup-period=1s'])).node(0)
@@ -21,7 +22,7 @@ test('the commands show how far a continuous backup goes', async (t) => {
   await untilSaved(node)
   await node.end('SIGKILL')
 
-  const status = await backup(['status', url, '--json'])
+  const status = await backup(['status', url, '--json'], -hourMs)
   const { span } = JSON.parse(status.stdout)
   await t.test('list has the end of the last increment', async () => {
     const [base] = JSON.parse((await backup(['list', url, '--json'])).stdout).backups
@@ -32,10 +33,23 @@ test('the commands show how far a continuous backup goes', async (t) => {
       new RegExp(`BYTES +RESTORABLE-TO\n +1 .* ${span.to}\n$`),
     )
   })
+  await t.test('status and verify warn only when the newest state is old', async () => {
+    assert.doesNotMatch(status.stderr, /has stopped/)
+    const later = await backup(['status', url, '--json'], hourMs)
+    assert.deepEqual(JSON.parse(later.stdout).span, span)
+    assert.match(later.stderr, /the backup has stopped/)
+    assert.match((await backup(['verify', url], hourMs)).stderr, /the backup has stopped/)
+  })
 })
 
-async function backup(args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
-  const program = startProgram(['backup', ...args])
+async function backup(
+  args: readonly string[],
+  clockAheadMs = 0,
+): Promise<{ stdout: string; stderr: string }> {
+  const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${clockAheadMs}`)
+  const program = startProgram(['backup', ...args], {
+    NODE_OPTIONS: `--import=data:text/javascript,${clock}`,
+  })
   assert.equal((await program.ended(deadlineMs)).code, 0, program.stderr)
   return program
 }

@@ -100,7 +100,7 @@ function retentionMsOf(args: ClientArguments): number | undefined {
 }
 
 function runStatus(args: ClientArguments, place: string): Promise<void> {
-  return withCheckedBackup(args, place, (backup) => {
+  return withDatedBackup(args, place, (backup) => {
     requireWhole(backup)
     const { manifest, span } = backup
     const kind = manifest.parts.older === undefined ? 'whole backup' : 'backup'
@@ -113,7 +113,7 @@ function runStatus(args: ClientArguments, place: string): Promise<void> {
 }
 
 function runVerify(args: ClientArguments, place: string): Promise<void> {
-  return withCheckedBackup(args, place, async (backup) => {
+  return withDatedBackup(args, place, async (backup) => {
     const { manifest } = backup
     const { redisKeyCount } = await verifyBackup(args, backup)
     requireWhole(backup)
@@ -123,6 +123,20 @@ function runVerify(args: ClientArguments, place: string): Promise<void> {
       `A restored node has all keys and partitions. Redis keys that it has now: ${redisKeyCount}`,
     ])
     requireOneTime(manifest)
+  })
+}
+
+/** Like `withCheckedBackup`, but warns if the newest state of a continuous backup is old. */
+function withDatedBackup(
+  args: ClientArguments,
+  place: string,
+  use: (backup: CheckedBackup) => Promise<void> | void,
+): Promise<void> {
+  // The clock is read first, because a long download would make every backup look old.
+  const nowMs = Date.now()
+  return withCheckedBackup(args, place, (backup) => {
+    warn(backup.span && ageWarning(backup.manifest.savedAt, nowMs))
+    return use(backup)
   })
 }
 
@@ -146,9 +160,9 @@ async function runRestore(args: ClientArguments, place: string): Promise<void> {
     throw new QuorateError('flag-invalid', '--replace is a flag of --cluster')
   const members = args.has('cluster') ? nodeArguments(own) : [own]
   const configs = members.map((flags) => directoryConfigFromFlags(parseFlags(flags, process.env)))
-  await withCheckedBackup(args, place, async (backup) => {
+  await withDatedBackup(args, place, async (backup) => {
     const { manifest } = backup
-    warn(backup.detour, backup.span && ageWarning(manifest.savedAt, Date.now()))
+    warn(backup.detour)
     if (args.has('cluster')) {
       const directory = parseFlags(own, process.env)['data-dir']
       await reserveCluster(args, { directory, backup: backup.directory }, configs)

@@ -8,7 +8,8 @@ const usualAgeMsMax = 30_000
 /** Warns if the newest state is old. The store cannot tell an idle or stopped cluster from one that has saved elsewhere since. */
 export function ageWarning(savedAt: string, nowMs: number): string | undefined {
   if (nowMs - Date.parse(savedAt) <= usualAgeMsMax) return undefined
-  return `the newest state in the store is from ${savedAt}. If the cluster took writes after that, they are missing`
+  const state = `the newest state in the store is from ${savedAt}, so the backup has stopped or the cluster is idle`
+  return `${state}. If the cluster took writes after that, they are missing`
 }
 
 export function clockWarning({ repeated }: Pick<RestorePlan, 'repeated'>): string | undefined {
