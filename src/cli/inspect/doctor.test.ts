@@ -176,6 +176,35 @@ test('the doctor names a cut in one direction and a closed Sentinel port, and ta
   assert.ok(cutOff === 'n1' || cutOff === formatId(n1.node.group.nodeId), text)
 })
 
+test('status and the doctor fail if their endpoints belong to different clusters', async (t) => {
+  if (isLeftOut(t)) return
+  const [one, same, other, closed, ...peers] = (await freePorts(6)).map(at)
+  const ids: string[] = []
+  for (const [index, clients] of [`http://${one},http://${same}`, `http://${other}`].entries()) {
+    const { node } = await start(t, [
+      ...[`--listen-client-urls=${clients}`, `--listen-peer-urls=http://${peers[index]}`],
+      ...['--listen-kafka-urls=', '--listen-redis-urls='],
+    ])
+    ids.push(formatId(node.group.clusterId))
+  }
+  const flagsOf = (...endpoints: unknown[]): string[] => [`--endpoints=${endpoints}`, '--timeout=60']
+  const [sound, mixed] = [flagsOf(one, same, closed), flagsOf(one, other, same, closed)]
+  const places = new RegExp(`different clusters.*: ${ids[0]} at ${one}, ${same}; ${ids[1]} at ${other}\\.`)
+  await t.test('doctor', async () => {
+    const textOf = async (flags: string[]) =>
+      reportLines(await diagnose(new KeyArguments(flags, {}))).join(' ')
+    assert.doesNotMatch(await textOf(sound), /mixed-clusters/)
+    assert.match(await textOf(mixed), new RegExp(`error mixed-clusters .*${places.source}`))
+  })
+  await t.test('status', async () => {
+    assert.equal((await startProgram(['status', ...sound]).ended(60_000)).code, 0)
+    const command = startProgram(['status', '--json', ...mixed])
+    assert.equal((await command.ended(60_000)).code, 1)
+    assert.match(command.stderr, places)
+    assert.equal(JSON.parse(command.stdout).role, 'leader')
+  })
+})
+
 test('the doctor reads the certificates of a node, and verifies those at its addresses', async (t) => {
   if (isLeftOut(t)) return
   const directory = temporaryDirectory(t)

@@ -14,6 +14,7 @@ import type { KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, endpointOf } from '../shared/member-flags.ts'
 import { printJson, printLine } from '../shared/output.ts'
 import { probeAddress } from './address-probe.ts'
+import { findMixedClusters } from './mixed-clusters.ts'
 
 /** The limit of concurrent probes. */
 const attemptsMax = 64
@@ -39,12 +40,16 @@ export async function runDoctor(args: KeyArguments): Promise<void> {
 
 /** Asks the cluster for its checkup, and probes its addresses. Errors: those of a call to a member. */
 export async function diagnose(args: KeyArguments): Promise<Report> {
-  const { checkup, address } = await askCluster(args)
+  const [{ checkup, address }, mixed] = await Promise.all([askCluster(args), findMixedClusters(args)])
   const { findings: wrong, attempts } = planAddresses(
     checkup,
     await isOnThisMachine(endpointOf(args, address)),
   )
-  const findings = findingsOf(checkup, [...wrong, ...(await tryAddresses(args, attempts))])
+  const findings = findingsOf(checkup, [
+    ...(mixed ? [mixed] : []),
+    ...wrong,
+    ...(await tryAddresses(args, attempts)),
+  ])
   return {
     isHealthy: findings.every(({ level }) => level === 'note'),
     nodeCount: checkup.nodes.length,

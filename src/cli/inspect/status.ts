@@ -10,6 +10,7 @@ import { type MemberClient, type NodeAddresses, nodeAddressesOf } from '../../sd
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, clientUrlOf, connectMember, memberList } from '../shared/member-flags.ts'
 import { byName, printJson, printTable } from '../shared/output.ts'
+import { findMixedClusters } from './mixed-clusters.ts'
 
 interface Report {
   readonly id: bigint
@@ -23,12 +24,18 @@ interface Report {
 
 const mebibyte = 1024 * 1024
 
-/** Prints each member's own status, then the data nodes. Error `connection-lost` after the table if a member does not respond. */
+/**
+ * Prints each member's own status, then the data nodes. Errors after the table: `cluster-unhealthy` if the endpoints belong to
+ * different clusters, `connection-lost` if a member does not respond.
+ */
 export async function runStatus(args: KeyArguments): Promise<void> {
-  const { members, nodes } = await atFirstMember(args, async (client) => ({
-    members: await memberList(client, false),
-    nodes: await nodesOf(client),
-  }))
+  const [{ members, nodes }, mixed] = await Promise.all([
+    atFirstMember(args, async (client) => ({
+      members: await memberList(client, false),
+      nodes: await nodesOf(client),
+    })),
+    findMixedClusters(args),
+  ])
   const ofMembers = await Promise.all(members.map((member) => reportOf(args, member, nodes)))
   const ofOthers = nodes.flatMap((advertised): Report[] => {
     const { id, joined, isUp } = advertised
@@ -58,6 +65,7 @@ export async function runStatus(args: KeyArguments): Promise<void> {
         problems.join('; ') || undefined,
       ]),
     )
+  if (mixed !== undefined) throw new QuorateError('cluster-unhealthy', `${mixed.problem} ${mixed.remedy}`)
   const silent = ofMembers.filter(({ status }) => status === undefined).length
   if (silent > 0)
     throw new QuorateError('connection-lost', `${silent} of ${members.length} members did not answer`)

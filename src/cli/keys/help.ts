@@ -65,7 +65,7 @@ export const membersHelp: string = `Shows and changes the members of a cluster. 
 
 Usage:
   quorate status                     the role, release, addresses and problems of each node; exit code 1 if a voter or
-                                     learner does not respond
+                                     learner does not respond, or if the endpoints belong to different clusters
   quorate members                    each node's addresses, liveness and version; with data nodes, also replicas and moves
   quorate members can-stop NAME      whether every group keeps its majority without it; exit code 1 if not
   quorate members drain NAME         move its replicas to other nodes, and show the progress
@@ -119,7 +119,8 @@ It changes nothing. It needs one node that responds, and the role root while the
   service      /readyz, nodes and role processes that cannot connect to each other, restarts of processes, lack of memory, the
                backup, failing webhooks, Kafka transactions that stay open, metrics that nobody reads
   disks        alarms, little space, damaged files, data in memory or inside a container, syncs that often take over 32 ms
-  settings     different releases or timeouts; clocks that differ by more than a second, or by more than --clock-error
+  settings     different releases or timeouts; clocks that differ by more than a second, or by more than --clock-error; endpoints
+               of different clusters
   Redis        inexact commands in the always-writable database, and writes that have one copy when they are acknowledged
   addresses    it greets each address that etcd, Kafka, Redis and Sentinel clients can be sent to, so run it where they run
 

@@ -103,7 +103,7 @@ export async function memberList(member: MemberClient, linearizable: boolean): P
   return (await listMembers(member, linearizable)).members
 }
 
-async function listMembers(
+export async function listMembers(
   member: MemberClient,
   linearizable: boolean,
 ): Promise<ReturnType<typeof decodeMembersResponse>> {
