@@ -125,8 +125,8 @@ function cacheWork(plan: Plan, maxmemory: number): Work<OneNode> {
     ],
     warmUp: ({ place }, side) => {
       const fill = (): Promise<unknown> => runRedisBenchmark(place.redisPort, { ...load, count: keys })
-      // Redis 8.8 can refuse one write with OOM when it first becomes full, which ends redis-benchmark.
-      return side === 'peer' ? fill().catch(fill) : fill()
+      // Redis 8.8 can refuse a few writes with OOM when it first becomes full, and each ends redis-benchmark.
+      return side === 'peer' ? fill().catch(fill).catch(fill).catch(fill) : fill()
     },
     measure: async (node) => {
       const count = Math.max(load.clients * load.pipeline, plan.load(300_000))
