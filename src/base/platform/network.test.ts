@@ -244,7 +244,7 @@ for (const ending of ['end', 'destroy'] as const) {
   })
 }
 
-test('texts and borrowed bytes that are written directly keep their order and all their bytes when the reader falls behind', async (t) => {
+test('direct writes of texts and borrowed bytes arrive whole and in order when the reader falls behind', async (t) => {
   const { client, server } = await pair(t)
   observe(server, { borrowsData: true })
   let sent = ''

@@ -2,8 +2,8 @@ import { latin1FromBytes, present } from '../../base/util/index.ts'
 import type { Encoded } from './reply.ts'
 
 /**
- * Encoded replies that are still in the buffer of the `ReplyWriter`. If they can be sent at once, that saves two copies. Otherwise
- * they become a string, at the latest when the writer needs its buffer again.
+ * Encoded replies that are still in the buffer of the `ReplyWriter`. If they can be sent at once, that saves two copies.
+ * Otherwise they become a string, at the latest when the writer needs its buffer again.
  */
 export class LentReplies implements Encoded {
   #bytes: Uint8Array | undefined
