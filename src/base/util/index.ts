@@ -1,7 +1,7 @@
 /**
  * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
  * numbers, spans, a bounded queue, maps for any strings and for pending requests, and work in steps, also as a transaction.
- * Pure: no clock, no network, no disk.
+ * It has an assembler for WebAssembly too. Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
 export { ByteQueue } from './byte-queue.ts'
@@ -71,3 +71,4 @@ export { messageOf, stackOf, systemCodeOf } from './thrown.ts'
 export { readTime, readZonedTime } from './times.ts'
 export { transact } from './transaction.ts'
 export { readDurationMs, readSize } from './units.ts'
+export { constant, instantiate, noResult, op, varint, type WasmFunction } from './wasm-code.ts'
