@@ -53,10 +53,12 @@ export interface Index {
   /** Returns the vector graphs as chunks of bytes, or no chunks if there are none. Updates may run between its steps. */
   saveGraphs(): Steps<readonly Uint8Array[]>
   /**
-   * Links the vectors as `saveGraphs` found them. Call it after the updates of a build, and before the first `maintain`.
-   * Vectors that have changed since are left to `maintain`, so old chunks are safe.
+   * Takes the chunks of `saveGraphs` as a hint, before the first update. Each vector that is then added takes its saved place, so
+   * old chunks are safe. Nothing is linked until `endRestore`.
    */
   restoreGraphs(chunks: readonly Uint8Array[]): Steps<void>
+  /** Call it when the build has ended. It does nothing if no graph was restored. */
+  endRestore(): void
 }
 
 /** The commands that read an index. `args` are those after the name of the index. An error is a reply. */
