@@ -43,6 +43,18 @@ export interface Options {
   readonly parameter: (name: string) => string | undefined
   /** The seed of RANDOM_SAMPLE. */
   readonly seed: number
+  /** Replaces the defaults of `limits.ts`. */
+  readonly limits?: Partial<Limits>
+}
+
+export interface Limits {
+  /** The most rows that a sort keeps, and the most rows of a result. */
+  readonly rowCountMax: number
+  /** The most groups of one GROUPBY. */
+  readonly groupCountMax: number
+  /** The most memory that rows and groups take at one time, by an estimate that is the same on each replica. */
+  readonly memoryBytesMax: number
+  readonly workUnitsMax: number
 }
 
 /** A pipeline whose steps have been checked against its source. It runs once. */

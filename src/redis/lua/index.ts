@@ -38,7 +38,7 @@ export type { Frame } from './frames.ts'
 export { Machine } from './machine.ts'
 export { makeMathLibrary } from './math-library.ts'
 export { aborted, costs, LimitError, type Meter } from './meter.ts'
-export { formatGeneral, formatNumber, parseNumber } from './numbers.ts'
+export { formatGeneral, formatNumber, parseNumber, power } from './numbers.ts'
 export { makeStringLibrary } from './string-library.ts'
 export { makeTableLibrary } from './table-library.ts'
 export {

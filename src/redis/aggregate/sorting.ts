@@ -1,0 +1,98 @@
+// Stable sorts that pause by the work of their comparisons. `sortInSteps` pauses by their count, which long keys would defeat.
+import type { Steps } from '../../base/util/index.ts'
+import type { Budget } from './limits.ts'
+import { compareValues, sizeOfRow, type Values } from './values.ts'
+
+export interface SortSlot {
+  readonly slot: number
+  readonly isDescending: boolean
+}
+
+export type Compare<Item> = (one: Item, other: Item) => number
+
+/** The memory of a kept row without its values, with an allowance for its document. */
+const rowBytes = 80
+/** `TopRows` keeps at least this many rows beyond its limit before it sorts them. */
+const surplusMin = 16
+
+/** Returns the order of rows by their keys. A row that lacks a key comes last in both directions. */
+export function orderBy(keys: readonly SortSlot[], budget: Budget): Compare<Values> {
+  return (one, other) => {
+    for (const { slot, isDescending } of keys) {
+      budget.pace(1)
+      const left = one[slot]
+      const right = other[slot]
+      if (left === undefined || right === undefined) {
+        if (left !== right) return left === undefined ? 1 : -1
+        continue
+      }
+      const order = compareValues(left, right, budget)
+      if (order !== 0) return isDescending ? -order : order
+    }
+    return 0
+  }
+}
+
+/** Returns the items in order, by a merge sort that overwrites `items`. */
+export function* sort<Item>(items: Item[], compare: Compare<Item>, budget: Budget): Steps<Item[]> {
+  const count = items.length
+  let [from, to] = [items, [] as Item[]]
+  for (let width = 1; width < count; width *= 2) {
+    for (let start = 0; start < count; start += 2 * width) {
+      const middle = Math.min(start + width, count)
+      const end = Math.min(middle + width, count)
+      for (let at = start, left = start, right = middle; at < end; at++) {
+        const isLeft =
+          right === end || (left < middle && compare(from[left] as Item, from[right] as Item) <= 0)
+        to[at] = from[isLeft ? left++ : right++] as Item
+        budget.pace(0.5)
+        if (budget.takePause()) yield
+      }
+    }
+    ;[from, to] = [to, from]
+  }
+  return from
+}
+
+/** Keeps the first `countMax` rows of an order. It holds at most about twice as many. */
+export class TopRows<Row extends { readonly values: Values }> {
+  readonly #order: Compare<Values>
+  readonly #countMax: number
+  readonly #budget: Budget
+  #rows: Row[] = []
+  /** The last row of the top, as of the latest sort. A new row must come before it. */
+  #last: Row | undefined
+
+  constructor(order: Compare<Values>, countMax: number, budget: Budget) {
+    this.#order = order
+    this.#countMax = countMax
+    this.#budget = budget
+  }
+
+  /** Returns steps if it is time to drop rows. The caller must run them before it adds another row. */
+  add(row: Row): Steps<void> | undefined {
+    if (this.#last !== undefined && this.#order(row.values, this.#last.values) >= 0) return undefined
+    this.#budget.hold(rowBytes + sizeOfRow(row.values))
+    const count = this.#rows.push(row)
+    this.#budget.checkRowCount(Math.min(count, this.#countMax))
+    return count >= 2 * this.#countMax + surplusMin ? this.#trim() : undefined
+  }
+
+  *finish(): Steps<Row[]> {
+    yield* this.#trim()
+    return this.#rows
+  }
+
+  *#trim(): Steps<void> {
+    const budget = this.#budget
+    const rows = yield* sort(this.#rows, (one, other) => this.#order(one.values, other.values), budget)
+    while (rows.length > this.#countMax) {
+      const { values } = rows.pop() as Row
+      budget.hold(-rowBytes - sizeOfRow(values))
+      budget.pace(values.length)
+      if (budget.takePause()) yield
+    }
+    this.#rows = rows
+    this.#last = rows.at(-1)
+  }
+}
