@@ -3,14 +3,14 @@ import type { Steps } from '../../base/util/index.ts'
 export const vectorLimits = {
   dimensionsMax: 32_768,
   /** Distinct vectors in one index. */
-  vectorsMax: 2 ** 24,
+  vectorsMax: 16_777_216,
   vectorsPerDocumentMax: 16_384,
   /** The largest magnitude of an element. Sums of squares stay finite below it. */
   magnitudeMax: 1e150,
   kMax: 1_000_000,
   mMax: 512,
   /** One step measures all neighbors of a node, so its time grows with this product. */
-  mTimesDimensionsMax: 2 ** 21,
+  mTimesDimensionsMax: 2_097_152,
   efConstructionMax: 4_096,
   efRuntimeMax: 1_000_000,
 } as const
@@ -56,7 +56,7 @@ export interface Vector {
 }
 
 export interface QueryOptions {
-  /** Whether a document may be in the result. It may be asked about any id of the index, also twice. It must not change the index. */
+  /** Whether a document may be in the result. It may be asked about any id, also twice. It must not change the index. */
   readonly accepts?: ((id: number) => boolean) | undefined
   /** Only these documents are measured, and the result is exact. Ids that the index lacks are skipped. */
   readonly candidates?: Iterable<number> | undefined

@@ -46,8 +46,13 @@ export class Nodes {
     return (this.end + this.#idCount) * entryBytes + this.#table.rows.allocatedBytes
   }
 
+  /** Returns the number of nodes that are not free. */
+  count(): number {
+    return this.end - this.#freeCount
+  }
+
   isFull(): boolean {
-    return this.end - this.#freeCount >= vectorLimits.vectorsMax
+    return this.count() >= vectorLimits.vectorsMax
   }
 
   /** Returns a new node, which has no vector yet. */
