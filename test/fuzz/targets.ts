@@ -14,6 +14,7 @@ import { rdbTargets } from './rdb-targets.ts'
 import { redisPeerTargets } from './redis-peer-targets.ts'
 import { redisRaftTargets } from './redis-raft-targets.ts'
 import { redisTargets } from './redis-targets.ts'
+import { searchTargets } from './search-targets.ts'
 import type { FuzzTarget } from './target.ts'
 import { textTargets } from './text-targets.ts'
 
@@ -37,5 +38,6 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...(await diskTargets()),
     ...redisRaftTargets(),
     ...jsonTargets(),
+    ...searchTargets(),
   ]
 }

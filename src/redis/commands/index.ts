@@ -28,7 +28,7 @@ export type { EventClass, KeyEvent } from './event-rules.ts'
 export { execute, requestProblem, start } from './execute.ts'
 export { type Facts, type Flag, factOf, type Group, type KeyFlags, keysIn, type MergeClass } from './facts.ts'
 export { type Lfu, newKeyFrequency, raisedFrequency } from './frequency.ts'
-export { metersBetween } from './geohash.ts'
+export { isOnMap, metersBetween, type Position } from './geohash.ts'
 export { Glob } from './glob.ts'
 export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './journal.ts'
 export type {

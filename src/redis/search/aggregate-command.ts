@@ -1,0 +1,152 @@
+// FT.AGGREGATE: it gives the matches of a query to the pipeline of redis/aggregate, and keeps the rows of a cursor.
+import type { Steps } from '../../base/util/index.ts'
+import {
+  planPipeline,
+  type Result,
+  readStep,
+  type Source,
+  type Step,
+  type Value,
+} from '../aggregate/index.ts'
+import type { Reply } from '../codec/index.ts'
+import { Arguments } from './arguments.ts'
+import type { Cursor, Reader } from './contract.ts'
+import { Execution, type Match } from './execution.ts'
+import { Hits } from './hits.ts'
+import { accepted, beyondLimit, limits, orRefusal, refusalOf } from './limits.ts'
+import { allProperties, locate, operandAt } from './properties.ts'
+import { columnValue, loadSortValue } from './ranking.ts'
+import { Request, withTimeout } from './request.ts'
+import type { Field, Location } from './schema.ts'
+import type { Snapshot } from './snapshot.ts'
+
+interface CursorOptions {
+  count: number
+  idleMsMax: number
+}
+
+/** As in Redis. The idle time is also the most that MAXIDLE can choose. */
+const cursorDefaults: Readonly<CursorOptions> = { count: 1_000, idleMsMax: 300_000 }
+
+export function* aggregate(
+  snapshot: Snapshot,
+  texts: readonly string[],
+  reader: Reader,
+): Steps<{ readonly reply: Reply } | { readonly cursor: Cursor }> {
+  const args = new Arguments(texts)
+  const request = new Request(args, snapshot.definition)
+  const steps: Step[] = []
+  let isScored = false
+  let cursor: CursorOptions | undefined
+  while (args.hasMore()) {
+    if (args.at > limits.argumentCount) throw beyondLimit('A query', limits.argumentCount, 'arguments')
+    const read = accepted(readStep(texts, args.at))
+    if (read !== undefined) {
+      if (steps.push(read.step) % 16 === 0) yield
+      args.at = read.end
+    } else if (args.takes('ADDSCORES')) isScored = true
+    else if (args.takes('WITHCURSOR')) cursor = readCursorOptions(args)
+    else request.readOption(args)
+  }
+  const result = yield* withTimeout(
+    run(new Execution(snapshot, reader), request, steps, isScored),
+    request,
+    reader,
+  )
+  if (cursor !== undefined) return { cursor: cursorOf(result, cursor) }
+  return { reply: yield* result.read(Number.POSITIVE_INFINITY, reader.version) }
+}
+
+function readCursorOptions(args: Arguments): CursorOptions {
+  const options = { ...cursorDefaults }
+  for (;;) {
+    if (args.takes('COUNT')) options.count = args.integer('COUNT', 1)
+    else if (args.takes('MAXIDLE'))
+      options.idleMsMax = Math.min(args.integer('MAXIDLE', 1), cursorDefaults.idleMsMax)
+    else return options
+  }
+}
+
+function cursorOf(result: Result, options: CursorOptions): Cursor {
+  return {
+    idleMsMax: options.idleMsMax,
+    get bytes() {
+      return result.sizeBytes()
+    },
+    get isDone() {
+      return result.rowsLeft() === 0
+    },
+    read(count, version) {
+      options.count = count || options.count
+      return result.read(options.count, version)
+    },
+  }
+}
+
+function* run(
+  execution: Execution,
+  request: Request,
+  steps: readonly Step[],
+  isScored: boolean,
+): Steps<Result> {
+  yield* execution.prepare(request, isScored)
+  const options = { parameter: (name: string) => request.parameters.get(name), seed: execution.snapshot.seed }
+  const pipeline = accepted(planPipeline(steps, sourceOf(execution, request.dialect, isScored), options))
+  return accepted(yield* pipeline.run(matchesOf(execution)))
+}
+
+/** Yields the matches in the order of their ids, and undefined for a pause. */
+function* matchesOf(execution: Execution): Generator<Match | undefined, void, void> {
+  const hits = Hits.take()
+  for (const part of execution.snapshot.parts) {
+    for (const _ of execution.match(part, hits)) yield undefined
+    for (let at = 0; at < hits.count; at++)
+      yield { part, doc: hits.docs[at] as number, score: hits.scores[at] as number }
+  }
+  hits.release()
+}
+
+function sourceOf(execution: Execution, dialect: number, isScored: boolean): Source<Match> {
+  const { definition } = execution.snapshot
+  function* loaded(match: Match, location: Location): Steps<Value | undefined> {
+    const document = yield* execution.load(match)
+    return document && (yield* operandAt(document, location, dialect))
+  }
+  function* allFields(match: Match): Steps<(readonly [string, Value])[]> {
+    const document = yield* execution.load(match)
+    const all = document === undefined ? [] : yield* allProperties(document, definition, dialect)
+    return Array.from({ length: all.length / 2 }, (_, at) => [
+      all[2 * at] as string,
+      all[2 * at + 1] as string,
+    ])
+  }
+  const attribute = (field: Field) => (match: Match) => {
+    const value = columnValue(field, match.part, match.doc)
+    return value === null ? orRefusal(loadSortValue(execution, match, field)) : value
+  }
+  const computed: Source<Match>['computed'][number][] = [...execution.distances].map(([name, selection]) => [
+    name,
+    ({ part, doc }) => selection[part.number]?.get(doc),
+  ])
+  if (isScored) computed.push(['__score', ({ score }) => score])
+  return {
+    computed,
+    attribute(name) {
+      const field = definition.fields.get(name)
+      return field && attribute(field)
+    },
+    field(identifier) {
+      try {
+        const field = definition.fields.get(identifier)
+        if (field?.type === 'NUMERIC' && definition.on === 'hash') return attribute(field)
+        const location = locate(definition, identifier)
+        return (match) => location && orRefusal(loaded(match, location))
+      } catch (error) {
+        return refusalOf(error)
+      }
+    },
+    allFields: (match) => orRefusal(allFields(match)),
+    key: ({ part, doc }) => part.documents.keys.at(doc),
+    matchedTerms: (match) => execution.matchedWords(match),
+  }
+}

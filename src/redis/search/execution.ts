@@ -1,0 +1,246 @@
+// One query on one snapshot: which documents match, with which scores and distances.
+import { present, type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Neighbors, QueryOptions } from '../vectors/index.ts'
+import { shown } from './arguments.ts'
+import { lowerBound } from './arrays.ts'
+import type { Document, Reader } from './contract.ts'
+import { Hits } from './hits.ts'
+import { limits, lookupUnits, Refused, unitsPerStep, Work } from './limits.ts'
+import { narrow } from './matching.ts'
+import { intersection, type Plan, Planner, type Selection, select, selected } from './plan.ts'
+import { docOf, fieldOf, seek } from './postings.ts'
+import { punishDistance } from './proximity.ts'
+import { type VectorQuery, withProximity } from './query.ts'
+import { parseQuery } from './query-parser.ts'
+import type { Request } from './request.ts'
+import { noScorer, type Scorer, scorerNamed } from './scorers.ts'
+import { isVisible, type Part, partWithId, type Snapshot } from './snapshot.ts'
+import { firstWord } from './terms.ts'
+
+/** A matching document. */
+export interface Match {
+  readonly part: Part
+  readonly doc: number
+  readonly score: number
+}
+
+/** A filter that leaves at most this many documents, or this share of them, makes KNN measure each instead of using the graph. */
+const measured = { countMax: 2_000, shareMax: 0.05 }
+const readCheckUnits = 2 * lookupUnits
+
+export class Execution {
+  readonly snapshot: Snapshot
+  readonly reader: Reader
+  readonly work: Work = new Work(limits.workUnits)
+  /** The distances that the query yields, by the name of their property. */
+  readonly distances: Map<string, Selection> = new Map()
+  #scorer: Scorer = noScorer
+  #plan: Plan | undefined
+  /** The plan of the query without its filters. */
+  #words: Plan | undefined
+  #scoreMax = 1
+
+  constructor(snapshot: Snapshot, reader: Reader) {
+    this.snapshot = snapshot
+    this.reader = reader
+  }
+
+  /** Parses and plans the query. Without `isScored`, all scores are 0. */
+  *prepare(request: Request, isScored: boolean): Steps<void> {
+    const { snapshot, work } = this
+    const named = scorerNamed(request.scorer, request.tanhFactor)
+    const scorer = isScored ? named : noScorer
+    const { clause, nearest } = yield* parseQuery(request.text, snapshot.definition, request, work)
+    const within = (query: VectorQuery, radius: number): Steps<Selection> => this.#within(query, radius)
+    const planner = new Planner({ snapshot, scorer, language: request.language, work, within })
+    const { slop, isInOrder } = request
+    const near =
+      slop < 0 && !isInOrder ? clause : withProximity(clause, { slop: slop < 0 ? Infinity : slop, isInOrder })
+    this.#words = yield* planner.plan(near, nearest !== undefined && clause.kind === 'all' ? 0 : 1)
+    const plans = [this.#words]
+    for (const filter of request.filters) plans.push(yield* planner.plan(filter))
+    this.#plan = plans.length === 1 ? this.#words : intersection(plans)
+    if (nearest !== undefined)
+      this.#plan = intersection([selected(yield* this.#nearest(nearest.query, nearest.count)), ...plans])
+    this.#scorer = scorer
+    if (scorer.isRelative) this.#scoreMax = (yield* this.#highestScore()) || 1
+  }
+
+  /** Fills `hits` with the matching documents of a part that the reader may see. */
+  *match(part: Part, hits: Hits): Steps<void> {
+    const { snapshot, work } = this
+    const scorer = this.#scorer
+    const curve = scorer.curveOf(snapshot.length / snapshot.documentCount)
+    hits.setAll(part.count)
+    yield* narrow(present(this.#plan, 'a query is prepared'), hits, {
+      part,
+      curve,
+      takesBest: scorer.takesBest === true,
+      work,
+    })
+    yield* keepReadable(snapshot, part, hits, this.reader.mayRead, work)
+    if (scorer === noScorer) return
+    finishScores(scorer, this.#scoreMax, part, hits)
+    if (scorer.punishesDistance) yield* punishDistance(this.#words as Plan, hits, part, work)
+  }
+
+  /** Returns the document of a match. It is undefined only if the reader has lost it. */
+  load({ part, doc }: Match): Steps<Document | undefined> {
+    return stepsOf(this.reader.load(part.documents.keys.at(doc)))
+  }
+
+  /** Returns the words of the query that a document has. */
+  matchedWords({ part, doc }: Match, plan: Plan | undefined = this.#words): string[] {
+    if (plan?.kind === 'and' || plan?.kind === 'or')
+      return plan.plans.flatMap((inner) => this.matchedWords({ part, doc, score: 0 }, inner))
+    const index = plan?.kind === 'term' && plan.text >= firstWord ? (plan.indexes[part.number] as number) : -1
+    if (plan?.kind !== 'term' || index < 0) return []
+    const { store, first, end } = part.terms.postingsOf(index)
+    for (
+      let at = seek(store.postings, first, end, doc);
+      at < end && docOf(store.postings[at] as number) === doc;
+      at++
+    )
+      if ((plan.weights[fieldOf(store.postings[at] as number)] as number) >= 0) return [plan.text]
+    return []
+  }
+
+  *#highestScore(): Steps<number> {
+    const hits = Hits.take()
+    let highest = 0
+    for (const part of this.snapshot.parts) {
+      yield* this.match(part, hits)
+      for (let at = 0; at < hits.count; at++) highest = Math.max(highest, hits.scores[at] as number)
+    }
+    hits.release()
+    return highest
+  }
+
+  *#within(query: VectorQuery, radius: number): Steps<Selection> {
+    const index = present(this.snapshot.vectors.get(query.field.number), 'a VECTOR field has an index')
+    const options = { ...optionsOf(query), accepts: this.#accepting(() => true) }
+    return yield* this.#selectionOf(query, yield* this.#metered(index.within(query.vector, radius, options)))
+  }
+
+  *#nearest(query: VectorQuery, count: number): Steps<Selection> {
+    const { snapshot } = this
+    const { mayRead } = this.reader
+    const index = present(snapshot.vectors.get(query.field.number), 'a VECTOR field has an index')
+    const filter =
+      this.#plan?.kind === 'all'
+        ? { accepts: this.#accepting((part, doc) => mayRead?.(part.documents.keys.at(doc)) ?? true) }
+        : yield* this.#filterOf(query)
+    const search = index.nearest(query.vector, count, { ...optionsOf(query), ...filter })
+    return yield* this.#selectionOf(query, yield* this.#metered(search))
+  }
+
+  /** Returns the options that restrict a search of vectors to the matches of the plan. */
+  *#filterOf({ isExact, field }: VectorQuery): Steps<QueryOptions> {
+    const { parts, documentCount } = this.snapshot
+    const hits = Hits.take()
+    const lists: Uint16Array[] = []
+    for (const part of parts) {
+      yield* this.match(part, hits)
+      lists.push(hits.docs.slice(0, hits.count))
+    }
+    hits.release()
+    const count = lists.reduce((sum, { length }) => sum + length, 0)
+    if (
+      isExact ||
+      field.vector?.hnsw === undefined ||
+      count <= Math.max(measured.countMax, measured.shareMax * documentCount)
+    )
+      return { candidates: idsOf(parts, lists) }
+    return {
+      accepts: this.#accepting(({ number }, doc) => {
+        const docs = lists[number] as Uint16Array
+        return docs[lowerBound(docs, docs.length, doc)] === doc
+      }),
+    }
+  }
+
+  /** Returns a test for the ids of the vector indexes, which passes only documents of the snapshot. */
+  #accepting(isAccepted: (part: Part, doc: number) => boolean): (id: number) => boolean {
+    const { snapshot } = this
+    return (id) => {
+      const part = partWithId(snapshot, id)
+      if (part === undefined) return false
+      const doc = part.documents.findId(id)
+      return isVisible(snapshot, part, doc) && isAccepted(part, doc)
+    }
+  }
+
+  /** Counts each step of a vector index as a step of work. */
+  *#metered(steps: Steps<Neighbors>): Steps<Neighbors> {
+    try {
+      for (;;) {
+        const step = steps.next()
+        if (step.done === true) return step.value
+        this.work.spend(unitsPerStep)
+        yield
+      }
+    } finally {
+      steps.return({ ids: new Float64Array(0), distances: new Float64Array(0) })
+    }
+  }
+
+  *#selectionOf({ alias }: VectorQuery, { ids, distances }: Neighbors): Steps<Selection> {
+    const selection: Selection = []
+    for (let at = 0; at < ids.length; at++) {
+      const part = partWithId(this.snapshot, ids[at] as number) as Part
+      select(selection, part, part.documents.findId(ids[at] as number), distances[at] as number)
+      if (this.work.spend(lookupUnits)) yield
+    }
+    if (alias === undefined) return selection
+    if (this.snapshot.definition.fields.has(alias))
+      throw new Refused(`Property \`${shown(alias)}\` already exists in schema`)
+    if (this.distances.has(alias)) throw new Refused(`Property \`${shown(alias)}\` specified more than once`)
+    this.distances.set(alias, selection)
+    return selection
+  }
+}
+
+/** Keeps the hits that the snapshot has and that the reader may read. */
+export function* keepReadable(
+  snapshot: Snapshot,
+  part: Part,
+  hits: Hits,
+  mayRead: Reader['mayRead'],
+  work: Work,
+): Steps<void> {
+  hits.list()
+  const { documents } = part
+  if (part.hasDeleted) hits.keep((doc) => documents.isLive(doc, snapshot.version))
+  if (work.spend(2 * hits.count)) yield
+  if (mayRead === undefined) return
+  const { docs, scores, count } = hits
+  let kept = 0
+  for (let at = 0; at < count; at++) {
+    const key = documents.keys.at(docs[at] as number)
+    if (mayRead(key)) {
+      docs[kept] = docs[at] as number
+      scores[kept++] = scores[at] as number
+    }
+    if (work.spend(readCheckUnits + key.length)) yield
+  }
+  hits.setCount(kept)
+}
+
+function finishScores(
+  scorer: Scorer,
+  scoreMax: number,
+  { documents }: Part,
+  { docs, scores, count }: Hits,
+): void {
+  for (let at = 0; at < count; at++)
+    scores[at] = scorer.finish(scores[at] as number, documents, docs[at] as number) / scoreMax
+}
+
+function optionsOf({ efRuntime, epsilon, isExact }: VectorQuery): QueryOptions {
+  return { efRuntime, epsilon, isExact }
+}
+
+function* idsOf(parts: readonly Part[], lists: readonly Uint16Array[]): Iterable<number> {
+  for (const { number, documents } of parts)
+    for (const doc of lists[number] as Uint16Array) yield documents.ids[doc] as number
+}

@@ -1,0 +1,127 @@
+// The lists in which a query keeps the matching documents of one segment. They are large, so queries reuse them.
+import { docCountMax } from './segment.ts'
+
+const spareCountMax = 8
+const spareHits: Hits[] = []
+const spareSums: Sums[] = []
+
+/** Ascending docs with their scores. */
+export class Hits {
+  readonly docs: Uint16Array = new Uint16Array(docCountMax)
+  readonly scores: Float64Array = new Float64Array(docCountMax)
+  count = 0
+  /** Whether it stands for all docs of the segment with the score 0, without listing them. */
+  isAll = false
+
+  /** The caller must `release` the list, or else the garbage collector takes it. */
+  static take(): Hits {
+    return spareHits.pop() ?? new Hits()
+  }
+
+  release(): void {
+    if (spareHits.length < spareCountMax) spareHits.push(this)
+  }
+
+  setAll(count: number): void {
+    this.count = count
+    this.isAll = true
+  }
+
+  /** Ends a pass that has written this many hits. */
+  setCount(count: number): void {
+    this.count = count
+    this.isAll = false
+  }
+
+  /** Makes `docs` and `scores` valid. */
+  list(): void {
+    if (!this.isAll) return
+    const { docs, count } = this
+    for (let doc = 0; doc < count; doc++) docs[doc] = doc
+    this.scores.fill(0, 0, count)
+    this.isAll = false
+  }
+
+  /** Takes the docs of another list, with the score 0. */
+  copyDocs({ docs, count, isAll }: Hits): void {
+    this.count = count
+    this.isAll = isAll
+    if (isAll) return
+    this.docs.set(docs.subarray(0, count))
+    this.scores.fill(0, 0, count)
+  }
+
+  /** Keeps the hits whose doc passes a test. */
+  keep(isKept: (doc: number) => boolean): void {
+    this.list()
+    const { docs, scores, count } = this
+    let kept = 0
+    for (let at = 0; at < count; at++) {
+      const doc = docs[at] as number
+      if (!isKept(doc)) continue
+      docs[kept] = doc
+      scores[kept++] = scores[at] as number
+    }
+    this.count = kept
+  }
+}
+
+/** A set of docs with a score for each, which takes docs in any order. */
+export class Sums {
+  readonly #bits = new Int32Array((docCountMax >> 5) + 1)
+  readonly #scores = new Float64Array(docCountMax)
+
+  /** Returns an empty set for the docs below `count`. See `Hits.take`. */
+  static take(count: number): Sums {
+    const sums = spareSums.pop() ?? new Sums()
+    sums.#bits.fill(0, 0, (count >> 5) + 1)
+    return sums
+  }
+
+  release(): void {
+    if (spareSums.length < spareCountMax) spareSums.push(this)
+  }
+
+  has(doc: number): boolean {
+    return ((this.#bits[doc >> 5] as number) & (1 << doc)) !== 0
+  }
+
+  /** Adds the hits of a list. With `takesBest` a doc keeps its highest score, and otherwise their sum. */
+  add(hits: Hits, takesBest: boolean): void {
+    hits.list()
+    const { docs, scores, count } = hits
+    const [bits, sums] = [this.#bits, this.#scores]
+    for (let at = 0; at < count; at++) {
+      const doc = docs[at] as number
+      const score = scores[at] as number
+      const word = bits[doc >> 5] as number
+      if ((word & (1 << doc)) === 0) sums[doc] = score
+      else sums[doc] = takesBest ? Math.max(sums[doc] as number, score) : (sums[doc] as number) + score
+      bits[doc >> 5] = word | (1 << doc)
+    }
+  }
+
+  /** Keeps the hits that are in the set, and adds its scores to theirs. */
+  narrow(hits: Hits): void {
+    const { docs, scores, count } = hits
+    const sums = this.#scores
+    let kept = 0
+    if (hits.isAll) {
+      for (let at = 0; at <= count >> 5; at++) {
+        for (let word = this.#bits[at] as number; word !== 0; word &= word - 1) {
+          const doc = 32 * at + 31 - Math.clz32(word & -word)
+          docs[kept] = doc
+          scores[kept++] = sums[doc] as number
+        }
+      }
+    } else {
+      for (let at = 0; at < count; at++) {
+        const doc = docs[at] as number
+        if (!this.has(doc)) continue
+        docs[kept] = doc
+        scores[kept++] = (scores[at] as number) + (sums[doc] as number)
+      }
+    }
+    hits.setCount(kept)
+  }
+}

@@ -1,0 +1,174 @@
+// FT.SEARCH: its own options, and its reply.
+import type { Steps } from '../../base/util/index.ts'
+import { formatDouble, type Reply } from '../codec/index.ts'
+import { Arguments, badArgument } from './arguments.ts'
+import type { Document, Reader } from './contract.ts'
+import { Execution } from './execution.ts'
+import { beyondLimit, limits, lookupUnits, Refused } from './limits.ts'
+import { allProperties, locate, propertyAt } from './properties.ts'
+import { type Order, type Ranked, rank } from './ranking.ts'
+import { Request, withTimeout } from './request.ts'
+import type { Location } from './schema.ts'
+import type { Snapshot } from './snapshot.ts'
+
+/** A property of RETURN. `name` is what the reply calls it. */
+interface Returned {
+  readonly property: string
+  readonly name: string
+  readonly location: Location | undefined
+}
+
+interface SearchOptions {
+  offset: number
+  count: number
+  order: Order | undefined
+  /** Undefined for the whole document. */
+  returned: readonly Returned[] | undefined
+  readonly flags: Set<string>
+}
+
+const flags = ['NOCONTENT', 'WITHSCORES', 'WITHSORTKEYS', 'WITHPAYLOADS']
+const distanceDigitCount = 12
+/** The estimated memory of an item of a reply, without its characters. */
+const itemBytes = 32
+
+export function* search(snapshot: Snapshot, texts: readonly string[], reader: Reader): Steps<Reply> {
+  const args = new Arguments(texts)
+  const request = new Request(args, snapshot.definition)
+  const options: SearchOptions = {
+    offset: 0,
+    count: 10,
+    order: undefined,
+    returned: undefined,
+    flags: new Set(),
+  }
+  while (args.hasMore()) {
+    if (args.at > limits.argumentCount) throw beyondLimit('A query', limits.argumentCount, 'arguments')
+    if (flags.includes(args.peek())) options.flags.add(args.keyword('FT.SEARCH'))
+    else if (args.takes('LIMIT')) readLimit(args, options)
+    else if (args.takes('SORTBY')) options.order = readOrder(args)
+    else if (args.takes('RETURN')) options.returned = readReturned(args.list('RETURN'), snapshot)
+    else if (args.takes('FILTER')) request.readRange(args)
+    else if (args.takes('GEOFILTER')) request.readCircle(args)
+    else request.readOption(args)
+  }
+  return yield* withTimeout(answer(new Execution(snapshot, reader), request, options), request, reader)
+}
+
+function readLimit(args: Arguments, options: SearchOptions): void {
+  options.offset = args.integer('LIMIT')
+  options.count = args.integer('LIMIT')
+  if (options.count === 0 && options.offset > 0)
+    throw new Refused('The `offset` of the LIMIT must be 0 when `num` is 0')
+  if (options.offset + options.count > limits.resultCount)
+    throw new Refused(`LIMIT exceeds maximum of ${limits.resultCount}`)
+}
+
+function readOrder(args: Arguments): Order {
+  const property = args.text('SORTBY').replace(/^@/, '')
+  return { property, isDescending: !args.takes('ASC') && args.takes('DESC') }
+}
+
+function readReturned(list: readonly string[], { definition }: Snapshot): Returned[] {
+  const args = new Arguments(list)
+  const returned = new Map<string, Returned>()
+  while (args.hasMore()) {
+    const property = args.text('RETURN')
+    const name = args.takes('AS') ? args.text('RETURN') : property
+    if (name.length > limits.patternBytes) throw badArgument('RETURN', 'A name is too long')
+    if (!returned.has(name)) returned.set(name, { property, name, location: locate(definition, property) })
+  }
+  return [...returned.values()]
+}
+
+function* answer(execution: Execution, request: Request, options: SearchOptions): Steps<Reply> {
+  const { offset, count, order, returned, flags } = options
+  const { version } = execution.reader
+  const { payloadField } = execution.snapshot.definition
+  yield* execution.prepare(request, count > 0 && (order === undefined || flags.has('WITHSCORES')))
+  const { total, ranked } = yield* rank(execution, order, offset + count)
+  const hasContent = !flags.has('NOCONTENT') && returned?.length !== 0
+  const needsDocument =
+    flags.has('WITHPAYLOADS') ||
+    (hasContent && (returned?.some(({ property }) => !execution.distances.has(property)) ?? true))
+  const results: Reply[] = version === 2 ? [total] : []
+  let bytes = 0
+  for (let at = offset; at < ranked.length; at++) {
+    const match = ranked[at] as Ranked
+    const key = match.part.documents.keys.at(match.doc)
+    const document = needsDocument ? yield* execution.load(match) : undefined
+    const content = hasContent ? yield* contentOf(execution, match, document, options, request.dialect) : []
+    const items: Reply[] = []
+    const add = (name: string, item: Reply): unknown =>
+      version === 2 ? results.push(item) : items.push({ status: name }, item)
+    add('id', key)
+    if (flags.has('WITHSCORES')) add('score', { double: match.score })
+    if (flags.has('WITHPAYLOADS'))
+      add('payload', (document && payloadField && (yield* propertyAt(document, payloadField))) ?? null)
+    if (flags.has('WITHSORTKEYS')) add('sortkey', sortKeyOf(match))
+    if (hasContent) add('extra_attributes', { map: content })
+    if (version === 3) results.push({ map: [...items, { status: 'values' }, []] })
+    bytes += content.reduce(
+      (sum: number, text) => sum + itemBytes + (text?.length ?? 0),
+      itemBytes + key.length,
+    )
+    if (bytes > limits.replyBytes) throw beyondLimit('A reply', limits.replyBytes, 'bytes')
+    if (execution.work.spend(lookupUnits * (4 + (needsDocument ? 8 : 0) + content.length))) yield
+  }
+  if (version === 2) return results
+  return statusMap({
+    attributes: [],
+    format: { status: 'STRING' },
+    results,
+    total_results: total,
+    warning: [],
+  })
+}
+
+/** Returns a map whose names are simple strings, as Redis sends them. */
+export function statusMap(entries: Readonly<Record<string, Reply>>, ...more: readonly Reply[]): Reply {
+  return { map: [...Object.entries(entries).flatMap(([status, value]) => [{ status }, value]), ...more] }
+}
+
+function sortKeyOf({ value }: Ranked): Reply {
+  if (value === undefined) return null
+  return typeof value === 'number' ? `#${formatDouble(value)}` : `$${value}`
+}
+
+/** Returns the names and values of a result, alternating. */
+function* contentOf(
+  execution: Execution,
+  match: Ranked,
+  document: Document | undefined,
+  { returned, order }: SearchOptions,
+  dialect: number,
+): Steps<readonly (string | null)[]> {
+  const { definition } = execution.snapshot
+  const content: (string | null)[] = []
+  const distanceOf = (property: string): string | undefined => {
+    const distance = execution.distances.get(property)?.[match.part.number]?.get(match.doc)
+    return distance === undefined ? undefined : formatDouble(Number(distance.toPrecision(distanceDigitCount)))
+  }
+  for (const { property, name, location } of returned ?? impliedProperties(execution, order)) {
+    const value =
+      distanceOf(property) ?? (document && location && (yield* propertyAt(document, location, dialect)))
+    if (value !== undefined) content.push(name, value)
+    if (execution.work.spend(lookupUnits + (value?.length ?? 0) / 16)) yield
+  }
+  if (returned !== undefined || document === undefined) return content
+  const all = yield* allProperties(document, definition, dialect)
+  return content.length === 0 ? all : content.concat(all)
+}
+
+/** Returns what a reply has before the whole document: the distances, and the sorted property unless the document has it. */
+function impliedProperties({ distances, snapshot }: Execution, order: Order | undefined): Returned[] {
+  const implied: Returned[] = [...distances.keys()].map((name) => ({
+    property: name,
+    name,
+    location: undefined,
+  }))
+  const field = order && snapshot.definition.fields.get(order.property)
+  if (field !== undefined && (field.name !== field.identifier || field.path !== undefined))
+    implied.push({ property: field.name, name: field.name, location: field })
+  return implied
+}

@@ -1,0 +1,101 @@
+// How a text becomes words. Texts are UTF-8 with one character for each byte.
+import { bytesFromLatin1, latin1FromBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { beyondLimit, limits } from './limits.ts'
+
+export const defaultStopWords: readonly string[] = [
+  ...'a an and are as at be but by for if in into is it no not of on or such'.split(' '),
+  ...'that the their then there these they this to was will with'.split(' '),
+]
+
+const [backslash, space] = [0x5c, 0x20]
+/** The bits of a byte's class. A byte without any separates words. */
+const [inWord, needsFolding] = [1, 2]
+const classes = Uint8Array.from({ length: 256 }, (_, byte) => {
+  const character = String.fromCharCode(byte)
+  if (/[a-z0-9_]/.test(character)) return inWord
+  return /[A-Z\x80-\xff]/.test(character) ? inWord | needsFolding : 0
+})
+const beyondAscii = /[\x80-\xff]/
+/** `WordReader` gives its caller a chance to pause after this many separators. */
+const skippedBytesMax = 4_096
+/** V8 makes a longer slice a reference to the whole string. */
+const copiedSliceSizeMax = 12
+
+export function isWordByte(byte: number): boolean {
+  return (classes[byte] ?? 0) !== 0
+}
+
+/** Applies a function for Unicode text to UTF-8. Returns undefined for invalid UTF-8. */
+export function asUnicode(text: string, convert: (text: string) => string): string | undefined {
+  if (!beyondAscii.test(text)) return convert(text)
+  const decoded = utf8Decode(bytesFromLatin1(text))
+  return decoded === undefined ? undefined : latin1FromBytes(utf8Encode(convert(decoded)))
+}
+
+/** Returns a text in lower case. Invalid UTF-8 changes only in its ASCII letters. */
+export function foldCase(text: string): string {
+  if (!beyondAscii.test(text)) return text.toLowerCase()
+  // A sigma has its own form at the end of a word, which would keep a prefix from matching.
+  const folded = asUnicode(text, (unicode) => unicode.toLowerCase().replaceAll('ς', 'σ'))
+  return folded ?? latin1FromBytes(bytesFromLatin1(text).map(foldAscii))
+}
+
+function foldAscii(byte: number): number {
+  return byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte
+}
+
+export function withoutEscapes(text: string): string {
+  return text.includes('\\') ? text.replace(/\\(.)/gs, '$1') : text
+}
+
+/** Returns a string that keeps no longer one in memory. */
+export function ownCopy(text: string): string {
+  return text.length <= copiedSliceSizeMax ? text : latin1FromBytes(bytesFromLatin1(text))
+}
+
+/** Reads the words of a text, in lower case. Punctuation and white space separate them, unless a backslash precedes it. */
+export class WordReader {
+  /** The offset of the first byte that has not been read. */
+  at = 0
+  readonly #text: string
+
+  constructor(text: string) {
+    this.#text = text
+  }
+
+  /** Returns the next word, an empty string within a long run of separators, or undefined at the end. */
+  next(): string | undefined {
+    const text = this.#text
+    let first = this.at
+    const skipEnd = Math.min(text.length, first + skippedBytesMax)
+    while (first < skipEnd && classes[text.charCodeAt(first)] === 0 && !isEscapeAt(text, first)) first++
+    this.at = first
+    if (first === skipEnd) return first === text.length ? undefined : ''
+    const readEnd = Math.min(text.length, first + limits.termBytes + 1)
+    let end = first
+    let seen = 0
+    let hasEscapes = false
+    for (; end < readEnd; end++) {
+      const kind = classes[text.charCodeAt(end)] as number
+      seen |= kind
+      if (kind !== 0) continue
+      if (!isEscapeAt(text, end)) break
+      hasEscapes = true
+      end++
+    }
+    if (end - first > limits.termBytes) throw beyondLimit('A word', limits.termBytes, 'bytes')
+    this.at = end
+    const word = text.slice(first, end)
+    if (hasEscapes) return foldCase(withoutEscapes(word))
+    return seen === inWord ? word : foldCase(word)
+  }
+}
+
+/** No word has a control character, because the terms of other kinds begin with one. */
+export function isEscapeAt(text: string, at: number): boolean {
+  return text.charCodeAt(at) === backslash && text.charCodeAt(at + 1) >= space
+}
+
+export function isSpace(byte: number): boolean {
+  return byte === space || (byte >= 0x09 && byte <= 0x0d)
+}
