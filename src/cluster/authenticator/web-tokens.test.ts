@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createHmac, createSecretKey } from 'node:crypto'
 import test from 'node:test'
-import { readWebToken, webTokenMethods } from './web-tokens.ts'
+import { decodePart, readWebToken, webTokenMethods } from './web-tokens.ts'
 
 test('a signed token with a critical extension is refused', () => {
   const method = webTokenMethods.find(({ name }) => name === 'HS256') ?? assert.fail()
@@ -17,4 +17,10 @@ test('a signed token with a critical extension is refused', () => {
   }
   assert.equal(userOf({ audience: 'other' }), 'ann')
   for (const crit of [['audience'], [], null]) assert.equal(userOf({ audience: 'other', crit }), undefined)
+})
+
+test('a part of a token is a JSON object', () => {
+  const decode = (json: string): unknown => decodePart(Buffer.from(json).toString('base64url'))
+  assert.deepEqual(decode('{"alg":"HS256"}'), { alg: 'HS256' })
+  for (const json of ['[1,2]', 'null', '"text"', '{']) assert.equal(decode(json), undefined)
 })
