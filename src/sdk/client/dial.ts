@@ -28,7 +28,7 @@ export function dial(
   timeoutText = `no answer within ${timeoutMs} ms`,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const common = { ...at, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
+    const common = { ...at, keepAlive: true, keepAliveInitialDelay: keepAliveMs }
     // node:tls is loaded lazily: it takes as long to load as the rest of the client, and many programs need no TLS.
     const socket = isSecure
       ? process.getBuiltinModule('node:tls').connect({
@@ -48,9 +48,7 @@ export function dial(
     socket.once('close', () => fail(new Error('closed')))
     socket.once(isSecure ? 'secureConnect' : 'connect', () => {
       clearTimeout(timer)
-      // Node ignores the option `noDelay` for TLS sockets.
-      if (isSecure) socket.setNoDelay(true)
-      resolve(socket)
+      resolve(socket.setNoDelay(true))
     })
   })
 }
