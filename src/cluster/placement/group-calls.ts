@@ -1,7 +1,15 @@
 import type { Time } from '../../base/io/index.ts'
-import { type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
+import { assert, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { RpcOptions } from '../../replication/groups/index.ts'
-import { callWithRetries, type Handler, type Method, type NodeRpc, type Route, serve } from '../rpc/index.ts'
+import {
+  callWithRetries,
+  type Handler,
+  type Method,
+  type NodeRpc,
+  type Route,
+  rpcKinds,
+  serve,
+} from '../rpc/index.ts'
 import type { GroupDirectory } from './directory.ts'
 import type { ReplicaHost } from './replica-host.ts'
 
@@ -32,6 +40,7 @@ export class GroupCalls {
     method: Method<'leader', Request, Response>,
     handler: Handler<Request, NoInfer<Response>>,
   ): void {
+    assert(method.kind === rpcKinds.groupCall, 'only the kind groupCall tells the leader its group')
     const { rpc, replicas } = this.#options
     serve(rpc, method, (request, context) => {
       if (replicas.get(context.group)?.group.isSettledLeader !== true)
