@@ -1,4 +1,4 @@
-/** Opens the backup that the arguments of a command name. */
+/** Opens the backup that is given on the command line: a directory, or the URL of a store. */
 import { isStoreUrl } from '../../base/io/index.ts'
 import { createNodeDisk } from '../../base/platform/index.ts'
 import { printMessage } from '../../base/terminal/index.ts'

@@ -16,7 +16,8 @@ export type Target = 'node' | 'voter' | 'leader' | 'core-leader' | 'controller'
  * Whether one call may run the handler more than once.
  * - `safe`: it may, and a caller that fails need not know whether it ran. Reads are safe.
  * - `idempotent`: it may, because a second run changes nothing. A caller that fails learns whether it may have run.
- * - `once`: it may not. The request is sent again only after a refusal which proves that it has not run.
+ * - `once`: it may not. The request is sent again only after a refusal which proves that it has not run. A probe uses this
+ *   too, so that it fails as soon as its connection does.
  * - `perishable`: like `once`, for the write of a client who may give up. The receiver refuses a request that was delayed.
  */
 export type Idempotency = 'safe' | 'idempotent' | 'once' | 'perishable'

@@ -87,8 +87,8 @@ export interface TopicRestore {
 }
 
 /**
- * What a restore does about the topic of its name. `restart` deletes an unfinished restore of other content, which no client has
- * seen.
+ * What a restore does, depending on whether a topic with the target name exists. `restart` first deletes an unfinished restore
+ * from another source. No client has seen that topic.
  */
 export type RestoreAction = 'create' | 'continue' | 'restart' | 'replace' | 'nothing' | 'refuse'
 

@@ -32,7 +32,7 @@ interface Knowledge {
 }
 
 const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000 }
-/** A server that does not respond for this long is left, and another one is asked. */
+/** After this long without a response, the client gives up on a broker and tries another. */
 const responseMsMax = 10_000
 /**
  * After this many connections were closed before any response, the client concludes that a login is required. Servers that demand

@@ -113,7 +113,7 @@ export type KeyFlags = readonly [first: string, others?: string]
  * How a write behaves in the always-writable database when clients use several nodes. docs/use/redis-always-writable.md lists
  * the commands of the first three classes.
  * - decided: it writes or deletes strings only if their keys are missing, exist, or pass a comparison. A majority decides that.
- * - tried: a dry run shows whether it needs a majority.
+ * - tried: what it writes depends on what it reads, as in a script. A dry run shows whether a majority must decide.
  * - merged: its effect is that of one Redis. A count in its reply is that of its node.
  * - inexact: clients of different nodes can get the same result or undo each other. The operator is warned.
  * - none: there is nothing to merge, because the request writes nothing or a cluster refuses it.

@@ -37,7 +37,7 @@ const breakMsMax = 5_000
 
 /** The holds in the replicas of this node: it places them for backups, and breaks them when its disk cannot afford them. */
 export class ReplicaHolds {
-  /** Places, renews or releases a hold in a group. Errors: those of `Ask` and of `PartitionGroup.propose`. */
+  /** Places, renews or releases a hold, at the leader of a group. Errors: those of `Ask` and of `PartitionGroup.propose`. */
   readonly ask: Ask<HoldChange, void>
   readonly #options: ReplicaHoldsOptions
   readonly #freeAtLeader: Ask<null, void>

@@ -90,7 +90,7 @@ export async function mapPartitions<Topic, Partition, Result>(
   return results
 }
 
-/** Like `mapPartitions`, for asynchronous actions. The partitions of all topics wait together. */
+/** Like `mapPartitions`, but runs a bounded number of asynchronous actions at once, also across topics. */
 export async function mapPartitionsInParallel<
   Topic extends { readonly partitions: readonly unknown[] },
   Result,

@@ -12,7 +12,7 @@ import {
 /** A number from 0 to 15, or the sharded database of Redis Cluster. */
 export type RedisDatabase = number | 'cluster'
 
-/** Facts about the saved keys of a database that have not expired. */
+/** Facts about the unexpired keys of a saved database. */
 export interface DatabaseSurvey {
   readonly keyCount: number
   /** An estimate of the memory that the keys need. */

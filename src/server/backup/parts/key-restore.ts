@@ -96,8 +96,12 @@ class KeyRestore {
   /** The marker that this run continues or will create. */
   readonly #marker: KeyMarker
   readonly #isContinued: boolean
-  /** The keys that change, by their names after the prefix. A deletion has only its mod revision. */
+  /**
+   * The keys to write, by their names without the prefix. Each has the mod revision that the cluster had for it at planning (0 if
+   * it was missing), and its position among the saved keys.
+   */
   readonly #puts = new Map<string, { readonly modRevision: number; readonly position: number }>()
+  /** The keys to delete, with their mod revisions at planning. */
   readonly #deletions = new Map<string, number>()
   readonly #grants = new Map<LeaseId, Promise<unknown>>()
   #overtakenCount = 0

@@ -4,7 +4,7 @@ import type { ModelRequest, ModelResult } from './kv-model.ts'
 export interface RecordedCall {
   readonly id: number
   readonly client: string
-  /** The server that received the call, with the number of its life: each start has a name of its own. */
+  /** The node that received the call and its start count, such as `n1.2`. Each restart counts as another server. */
   readonly server: string
   readonly request: ModelRequest
   /** A read that may return an old state, but only one that existed. */
