@@ -21,6 +21,7 @@ import { runCanStop } from './can-stop.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
+import { requestRemoval } from './removal.ts'
 import { memberNamed, runAddVoter, runMoveLeader, runPromote, runUpdate } from './voter-commands.ts'
 
 const wordsOfFlags = {
@@ -89,9 +90,9 @@ async function runRemove(args: KeyArguments): Promise<void> {
   // An id goes to the server even if it is not in this list, which may be stale.
   const isId = /^[0-9a-f]{1,16}$/i.test(name) && all.every((member) => member.name !== name)
   const id = drained !== undefined || isId ? BigInt(`0x${drained ?? name}`) : memberNamed(all, name).id
-  // Send the change to one member, and never retry it: its outcome can be unknown.
   const endpoint = await findEndpointBeside(args, id)
-  await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id }))
+  const request = encodeMemberIdRequest({ id })
+  await requestRemoval(() => callMember(args, endpoint, '/etcdserverpb.Cluster/MemberRemove', request))
   if (!args.isJson) printLine(`${name} is removed`)
 }
 
