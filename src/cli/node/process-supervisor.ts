@@ -223,7 +223,7 @@ class Supervisor {
     this.#options.environment.logger.log(level, 'process-ended', {
       name,
       cause: `it ${how}`,
-      restartInMs: backoffMs,
+      ...(code !== exitCode.removed && { restartInMs: backoffMs }),
     })
     return true
   }
