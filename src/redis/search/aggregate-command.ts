@@ -97,7 +97,7 @@ function* run(
 
 /** Yields the matches in the order of their ids, and undefined for a pause. */
 function* matchesOf(execution: Execution): Generator<Match | undefined, void, void> {
-  const hits = Hits.take()
+  const hits = Hits.take(execution.snapshot.parts)
   for (const part of execution.snapshot.parts) {
     for (const _ of execution.match(part, hits)) yield undefined
     for (let at = 0; at < hits.count; at++)

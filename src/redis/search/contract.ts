@@ -102,5 +102,7 @@ export interface IndexFacts {
   readonly name: string
   /** From 0 to 1. It is 1 when the build has ended. */
   readonly builtShare: number
+  /** The open cursors of this index, and those of all indexes, which default to the same. */
   readonly cursorCount: number
+  readonly allCursorCount?: number
 }

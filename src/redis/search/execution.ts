@@ -5,9 +5,9 @@ import { shown } from './arguments.ts'
 import { lowerBound } from './arrays.ts'
 import type { Document, Reader } from './contract.ts'
 import { Hits } from './hits.ts'
-import { limits, lookupUnits, Refused, unitsPerStep, Work } from './limits.ts'
+import { beyondLimit, limits, lookupUnits, Refused, unitsPerStep, Work } from './limits.ts'
 import { narrow } from './matching.ts'
-import { intersection, type Plan, Planner, type Selection, select, selected } from './plan.ts'
+import { intersection, type Plan, Planner, type Selection, select, selected, type TermPlan } from './plan.ts'
 import { docOf, fieldOf, seek } from './postings.ts'
 import { punishDistance } from './proximity.ts'
 import { type VectorQuery, withProximity } from './query.ts'
@@ -38,6 +38,7 @@ export class Execution {
   #plan: Plan | undefined
   /** The plan of the query without its filters. */
   #words: Plan | undefined
+  #wordPlans: readonly TermPlan[] | undefined
   #scoreMax = 1
 
   constructor(snapshot: Snapshot, reader: Reader) {
@@ -90,23 +91,15 @@ export class Execution {
   }
 
   /** Returns the words of the query that a document has. */
-  matchedWords({ part, doc }: Match, plan: Plan | undefined = this.#words): string[] {
-    if (plan?.kind === 'and' || plan?.kind === 'or')
-      return plan.plans.flatMap((inner) => this.matchedWords({ part, doc, score: 0 }, inner))
-    const index = plan?.kind === 'term' && plan.text >= firstWord ? (plan.indexes[part.number] as number) : -1
-    if (plan?.kind !== 'term' || index < 0) return []
-    const { store, first, end } = part.terms.postingsOf(index)
-    for (
-      let at = seek(store.postings, first, end, doc);
-      at < end && docOf(store.postings[at] as number) === doc;
-      at++
-    )
-      if ((plan.weights[fieldOf(store.postings[at] as number)] as number) >= 0) return [plan.text]
-    return []
+  matchedWords({ part, doc }: Match): string[] {
+    this.#wordPlans ??= wordPlansOf(present(this.#words, 'a query is prepared'))
+    if (this.#wordPlans.length > limits.matchedTermCount)
+      throw beyondLimit('A query with matched_terms()', limits.matchedTermCount, 'terms')
+    return this.#wordPlans.filter((plan) => hasWord(plan, part, doc)).map(({ text }) => text)
   }
 
   *#highestScore(): Steps<number> {
-    const hits = Hits.take()
+    const hits = Hits.take(this.snapshot.parts)
     let highest = 0
     for (const part of this.snapshot.parts) {
       yield* this.match(part, hits)
@@ -137,7 +130,7 @@ export class Execution {
   /** Returns the options that restrict a search of vectors to the matches of the plan. */
   *#filterOf({ isExact, field }: VectorQuery): Steps<QueryOptions> {
     const { parts, documentCount } = this.snapshot
-    const hits = Hits.take()
+    const hits = Hits.take(this.snapshot.parts)
     const lists: Uint16Array[] = []
     for (const part of parts) {
       yield* this.match(part, hits)
@@ -224,6 +217,21 @@ export function* keepReadable(
     if (work.spend(readCheckUnits + key.length)) yield
   }
   hits.setCount(kept)
+}
+
+function wordPlansOf(plan: Plan): TermPlan[] {
+  if (plan.kind === 'and' || plan.kind === 'or') return plan.plans.flatMap(wordPlansOf)
+  return plan.kind === 'term' && plan.text >= firstWord ? [plan] : []
+}
+
+function hasWord({ indexes, weights }: TermPlan, { number, terms }: Part, doc: number): boolean {
+  const index = indexes[number] as number
+  if (index < 0) return false
+  const { store, first, end } = terms.postingsOf(index)
+  const { postings } = store
+  for (let at = seek(postings, first, end, doc); at < end && docOf(postings[at] as number) === doc; at++)
+    if ((weights[fieldOf(postings[at] as number)] as number) >= 0) return true
+  return false
 }
 
 function finishScores(

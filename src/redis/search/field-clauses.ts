@@ -56,7 +56,7 @@ function readBareTag(scanner: QueryScanner): string {
   }
   if (end === first || end > text.length) throw scanner.syntaxError()
   scanner.at = end
-  return text.slice(first, end).replace(/\\(.)|[ \t-\r]+/gs, (_, escaped?: string) => escaped ?? ' ')
+  return scanner.token(first, end).replace(/\\(.)|[ \t-\r]+/gs, (_, escaped?: string) => escaped ?? ' ')
 }
 
 export function exact(text: string, isStemmed = false): Wording {

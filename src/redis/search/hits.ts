@@ -1,21 +1,33 @@
 // The lists in which a query keeps the matching documents of one segment. They are large, so queries reuse them.
-import { docCountMax } from './segment.ts'
+import type { Part } from './snapshot.ts'
 
 const spareCountMax = 8
 const spareHits: Hits[] = []
 const spareSums: Sums[] = []
 
+/** Rounding up lets a list serve a segment that grows. */
+function roomFor(count: number): number {
+  return 2 ** Math.ceil(Math.log2(count + 1))
+}
+
 /** Ascending docs with their scores. */
 export class Hits {
-  readonly docs: Uint16Array = new Uint16Array(docCountMax)
-  readonly scores: Float64Array = new Float64Array(docCountMax)
+  readonly docs: Uint16Array
+  readonly scores: Float64Array
   count = 0
   /** Whether it stands for all docs of the segment with the score 0, without listing them. */
   isAll = false
 
-  /** The caller must `release` the list, or else the garbage collector takes it. */
-  static take(): Hits {
-    return spareHits.pop() ?? new Hits()
+  constructor(room: number) {
+    this.docs = new Uint16Array(room)
+    this.scores = new Float64Array(room)
+  }
+
+  /** Returns a list with room for the docs of any of these parts. Without `release`, the garbage collector takes it. */
+  static take(parts: readonly Pick<Part, 'count'>[]): Hits {
+    const count = parts.reduce((most, { count }) => Math.max(most, count), 0)
+    const spare = spareHits.pop()
+    return spare !== undefined && spare.docs.length >= count ? spare : new Hits(roomFor(count))
   }
 
   release(): void {
@@ -68,12 +80,18 @@ export class Hits {
 
 /** A set of docs with a score for each, which takes docs in any order. */
 export class Sums {
-  readonly #bits = new Int32Array((docCountMax >> 5) + 1)
-  readonly #scores = new Float64Array(docCountMax)
+  readonly #bits: Int32Array
+  readonly #scores: Float64Array
+
+  constructor(room: number) {
+    this.#bits = new Int32Array((room >> 5) + 1)
+    this.#scores = new Float64Array(room)
+  }
 
   /** Returns an empty set for the docs below `count`. See `Hits.take`. */
   static take(count: number): Sums {
-    const sums = spareSums.pop() ?? new Sums()
+    const spare = spareSums.pop()
+    const sums = spare !== undefined && spare.#scores.length >= count ? spare : new Sums(roomFor(count))
     sums.#bits.fill(0, 0, (count >> 5) + 1)
     return sums
   }

@@ -17,7 +17,7 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
     (sum, index) => sum + index.statistics().usedBytes,
     0,
   )
-  const { cursorCount } = facts
+  const { cursorCount, allCursorCount = cursorCount } = facts
   return statusMap({
     index_name: facts.name,
     index_options: definition.flags.map((status) => ({ status })),
@@ -38,7 +38,11 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
     hash_indexing_failures: failures.get(wholeIndex)?.count ?? 0,
     indexing: Number(facts.builtShare < 1),
     percent_indexed: { double: facts.builtShare },
-    cursor_stats: statusMap({ index_total: cursorCount }),
+    cursor_stats: statusMap({
+      global_idle: allCursorCount,
+      global_total: allCursorCount,
+      index_total: cursorCount,
+    }),
     ...(definition.hasOwnStopWords && { stopwords_list: [...definition.stopWords] }),
     'Index Errors': errorsOf(failures.get(wholeIndex), reader),
     'field statistics': fields.map(({ identifier, name, number }) =>

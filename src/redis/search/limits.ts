@@ -23,6 +23,10 @@ export const limits = {
   queryDepth: 64,
   /** The terms that the prefixes, wildcards and fuzzy words of one query stand for. */
   expansionCount: 50_000,
+  /** The words of a query for which `matched_terms()` looks, with those that its prefixes stand for. */
+  matchedTermCount: 1_000,
+  /** The bytes of one word, tag or phrase in the text of a query. A parameter can be longer. */
+  tokenBytes: 65_536,
   /** The bytes of a prefix or pattern, and of a fuzzy word. */
   patternBytes: 1_024,
   fuzzyBytes: 128,

@@ -65,7 +65,7 @@ export function* narrow(plan: Plan, hits: Hits, matching: Matching): Steps<void>
 function* unite(plans: readonly Plan[], hits: Hits, matching: Matching): Steps<Sums> {
   const { part, work } = matching
   const sums = Sums.take(part.count)
-  const own = Hits.take()
+  const own = Hits.take([part])
   for (const plan of plans) {
     if (plan.kind === 'term') {
       const index = plan.indexes[part.number] as number

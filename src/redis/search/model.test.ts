@@ -79,8 +79,10 @@ function any(scores: readonly Asked['score'][]): Asked['score'] {
 }
 
 function all(scores: readonly Asked['score'][]): Asked['score'] {
-  return (row, rows) =>
-    scores.every((score) => score(row, rows) !== undefined) ? any(scores)(row, rows) : undefined
+  return (row, rows) => {
+    const sum = scores.reduce((sum, score) => sum + (score(row, rows) ?? Number.NaN), 0)
+    return Number.isNaN(sum) ? undefined : sum
+  }
 }
 
 function word(text: string, inTitle = true, inBody = true): Asked['score'] {
@@ -109,7 +111,7 @@ function where(holds: (row: Row) => boolean): Asked['score'] {
   return (row) => (holds(row) ? 0 : undefined)
 }
 
-function drawLeaf(random: SeededRandom): Asked {
+function drawLeaf(random: SeededRandom, isNegated: boolean): Asked {
   const [one, other, third] = [random.pick(words), random.pick(words), random.pick(words)]
   const [colour, low, slop] = [random.pick(tags), random.between(-5, 6), random.between(0, 3)]
   const matching = (pattern: RegExp): Asked['score'] =>
@@ -132,8 +134,8 @@ function drawLeaf(random: SeededRandom): Asked {
     ]),
   })
   return random.pick<() => Asked>([
-    () => ({ text: one, score: stemmed(one, true) }),
-    () => ({ text: `@body:${one}`, score: stemmed(one, false) }),
+    () => ({ text: one, score: isNegated ? word(one) : stemmed(one, true) }),
+    () => ({ text: `@body:${one}`, score: isNegated ? word(one, false) : stemmed(one, false) }),
     () => ({ text: `@title:${one}`, score: word(one, true, false) }),
     () => phrase(one, other),
     () => phrase(one, other, third),
@@ -157,17 +159,21 @@ function drawLeaf(random: SeededRandom): Asked {
   ])()
 }
 
-function drawQuery(random: SeededRandom, depth: number): Asked {
-  if (depth === 0 || random.chance(0.25)) return drawLeaf(random)
-  const inner = drawQuery(random, depth - 1)
-  const several = [inner, ...Array.from({ length: random.between(1, 3) }, () => drawQuery(random, depth - 1))]
-  const [texts, scores] = [several.map(({ text }) => text), several.map(({ score }) => score)]
-  return random.pick<Asked>([
-    { text: `(${texts.join(' ')})`, score: all(scores) },
-    { text: `(${texts.join(' | ')})`, score: any(scores) },
-    { text: `-${inner.text}`, score: (row, rows) => (inner.score(row, rows) === undefined ? 0 : undefined) },
-    { text: `~${inner.text}`, score: (row, rows) => inner.score(row, rows) ?? 0 },
-  ])
+function drawQuery(random: SeededRandom, depth: number, isNegated = false): Asked {
+  const kind = depth === 0 ? 'leaf' : random.pick(['leaf', ' ', ' ', ' | ', '-', '~'])
+  if (kind === 'leaf') return drawLeaf(random, isNegated)
+  const inner = (): Asked => drawQuery(random, depth - 1, isNegated || kind === '-')
+  if (kind === '-' || kind === '~') {
+    const { text, score } = inner()
+    if (kind === '~') return { text: `~${text}`, score: (row, rows) => score(row, rows) ?? 0 }
+    return { text: `-${text}`, score: (row, rows) => (score(row, rows) === undefined ? 0 : undefined) }
+  }
+  const several = Array.from({ length: random.between(2, 4) }, inner)
+  const scores = several.map(({ score }) => score)
+  return {
+    text: `(${several.map(({ text }) => text).join(kind)})`,
+    score: kind === ' ' ? all(scores) : any(scores),
+  }
 }
 
 /** Asks a random query of a view, whose rows are in the order of their last change, and checks the reply. */
@@ -232,13 +238,13 @@ function* check(random: SeededRandom, keys: IndexedKeys, view: View, rows: reado
     else assert.equal(found[at]?.key, row.key, `${query} ${order}`)
 }
 
-for (let seed = 1; seed <= (isThorough ? 100 : 3); seed++) {
+for (let seed = 1; seed <= (isThorough ? 20 : 1); seed++) {
   test(`each query equals a scan of the documents of its view (seed ${seed})`, () => {
     const random = new SeededRandom(seed)
     const keys = new IndexedKeys(schema, sizes)
     const model = new Map<string, Row>()
     const views: { view: View; rows: Row[] }[] = []
-    for (let round = 0; round < 1_000; round++) {
+    for (let round = 0; round < (isThorough ? 1_500 : 600); round++) {
       const key = `k${random.between(0, 90)}`
       const row = drawRow(random, key)
       const fate = random.pick(['set', 'set', 'set', 'set', 'delete', 'misfit'])

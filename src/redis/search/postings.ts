@@ -84,7 +84,7 @@ export function withDoc(posting: number, doc: number): number {
   return (doc << 16) | (posting & 0xffff)
 }
 
-/** Returns the first index from `first` on whose posting has at least this doc, or `end`. It doubles its strides, then bisects. */
+/** Returns the first index from `first` on whose posting has at least this doc, or `end`, by an exponential search. */
 export function seek(postings: Int32Array, first: number, end: number, doc: number): number {
   let low = first
   for (const nearEnd = Math.min(end, first + nearCount); low < nearEnd; low++)

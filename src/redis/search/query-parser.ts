@@ -10,8 +10,8 @@
  *     word       = ["*"] (characters | parameter) ["*"] | "%" word "%" | "w" string | number
  *     attributes = "=>" "{" ("$" name ":" value [";"])* "}"
  *
- * In dialect 1, a run of words binds first, then "|", then the sequence. There "-" and "~" take the rest of their sequence, and a
- * TEXT field takes a whole union. Punctuation without a meaning separates words.
+ * In dialect 1, a run of words binds first, then "|", then the sequence. There "~" takes the rest of its sequence, "-" takes
+ * it up to the next "-" or "~", and a TEXT field takes a whole union. Punctuation without a meaning separates words.
  */
 import { type Steps, stepsOf } from '../../base/util/index.ts'
 import { parseNumber, shown } from './arguments.ts'
@@ -50,6 +50,7 @@ type Scope = readonly Field[] | undefined
 type Parsed = Steps<Clause | undefined>
 
 const ignored = /(?:[\t-\r !#&+,./<>?^`]|=(?!>)|'(?<=[\w\x80-\xff]'))+/y
+const ignoredInDialect1 = /(?:[\t-\r !#&+,./<>?^`]|=(?!>)|(?<!')'(?!'))+/y
 /** A number with a sign or a point is one word. */
 const numberWord = /(?:-\d+(?:\.\d+)?|\d+\.\d+)(?![\w\x80-\xff\\*])/y
 const comparison = /[=!]=|[<>]=?/y
@@ -73,6 +74,7 @@ class QueryParser {
   readonly #options: QueryOptions
   readonly #work: Work
   readonly #isOld: boolean
+  #isStemmed: boolean
   #depth = 0
   #clauseCount = 0
 
@@ -82,6 +84,7 @@ class QueryParser {
     this.#options = options
     this.#work = work
     this.#isOld = options.dialect === 1
+    this.#isStemmed = !options.isVerbatim
   }
 
   *query(): Steps<Query> {
@@ -94,14 +97,18 @@ class QueryParser {
 
   /** Skips what has no meaning between clauses, and returns the next character. */
   #next(): string {
-    this.#scanner.takesMatch(ignored)
+    this.#scanner.takesMatch(this.#isOld ? ignoredInDialect1 : ignored)
     return this.#scanner.peek()
   }
 
   #expression(scope: Scope): Parsed {
     return this.#isOld
-      ? this.#sequence(() => this.#union(() => this.#wordRun(scope)))
+      ? this.#oldSequence(scope)
       : this.#union(() => this.#sequence(() => this.#clause(scope)))
+  }
+
+  #oldSequence(scope: Scope, stops?: string): Parsed {
+    return this.#sequence(() => this.#union(() => this.#wordRun(scope)), stops)
   }
 
   *#union(operand: () => Parsed): Parsed {
@@ -110,14 +117,15 @@ class QueryParser {
     return joined('or', clauses)
   }
 
-  *#sequence(operand: () => Parsed): Parsed {
+  /** Reads operands up to the end, or up to one of the characters of `stops`. */
+  *#sequence(operand: () => Parsed, stops = '|)='): Parsed {
     const clauses = [yield* operand()]
-    while (!'|)='.includes(this.#next())) clauses.push(yield* operand())
+    while (!stops.includes(this.#next())) clauses.push(yield* operand())
     return joined('and', clauses)
   }
 
   *#wordRun(scope: Scope): Parsed {
-    const isAtWord = (): boolean => this.#next() !== '' && this.#scanner.isWordAt(this.#scanner.at)
+    const isAtWord = (): boolean => this.#next() !== '' && this.#scanner.isAtWholeWord()
     if (!isAtWord()) return yield* this.#clause(scope)
     const clauses: (Clause | undefined)[] = []
     while (isAtWord()) clauses.push(yield* this.#clause(scope))
@@ -132,14 +140,27 @@ class QueryParser {
     const number = scanner.takesMatch(numberWord)
     let clause: Clause | undefined
     if (number === undefined && (scanner.takes('-') || scanner.takes('~'))) {
-      const inner = yield* this.#isOld ? this.#expression(scope) : this.#clause(scope)
-      clause = inner && { kind: next === '-' ? 'not' : 'optional', clause: inner }
+      clause = yield* next === '-' ? this.#negation(scope) : this.#optional(scope)
     } else {
       clause = number === undefined ? yield* stepsOf(this.#primary(scope)) : wordOf(exact(number), scope)
       while (scanner.takesMatch(/=>\s*\{/y)) clause = this.#withAttributes(clause)
     }
     this.#depth--
     return clause
+  }
+
+  /** As in Redis, a negated word does not exclude the other words with its stem. */
+  *#negation(scope: Scope): Parsed {
+    const isStemmed = this.#isStemmed
+    this.#isStemmed = false
+    const clause = yield* this.#isOld ? this.#oldSequence(scope, '|)=-~') : this.#clause(scope)
+    this.#isStemmed = isStemmed
+    return clause && { kind: 'not', clause }
+  }
+
+  *#optional(scope: Scope): Parsed {
+    const clause = yield* this.#isOld ? this.#oldSequence(scope) : this.#clause(scope)
+    return clause && { kind: 'optional', clause }
   }
 
   /** Returns whether the caller should yield. */
@@ -163,7 +184,7 @@ class QueryParser {
     const isPrefix = scanner.takesAdjacent('*')
     if (isPrefix || isSuffix) return wordOf(affix(text, isSuffix, isPrefix), scope)
     if (text === '') return this.#emptyText(scope)
-    return this.#isStopWord(text) ? undefined : wordOf(exact(text, !this.#options.isVerbatim), scope)
+    return this.#isStopWord(text) ? undefined : wordOf(exact(text, this.#isStemmed), scope)
   }
 
   #wordText(): string {

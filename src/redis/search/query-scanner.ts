@@ -1,5 +1,5 @@
 import { parseNumber, shown } from './arguments.ts'
-import { Refused } from './limits.ts'
+import { beyondLimit, limits, Refused } from './limits.ts'
 import { isEscapeAt, isSpace, isWordByte, withoutEscapes } from './words.ts'
 
 const numberToken = /[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|inf(?:inity)?)(?![\w\x80-\xff\\])/iy
@@ -51,13 +51,25 @@ export class QueryScanner {
     return isWordByte(this.text.charCodeAt(at)) || isEscapeAt(this.text, at)
   }
 
+  /** Whether a word without a `*` begins right here. */
+  isAtWholeWord(): boolean {
+    const end = this.#wordEnd()
+    return end > this.at && this.text[end] !== '*'
+  }
+
+  #wordEnd(): number {
+    let end = this.at
+    while (this.isWordAt(end)) end += this.text[end] === '\\' ? 2 : 1
+    return end
+  }
+
   /** Returns the word that begins right here, without its escapes. */
   word(): string {
     const first = this.at
-    while (this.isWordAt(this.at)) this.at += this.text[this.at] === '\\' ? 2 : 1
+    this.at = this.#wordEnd()
     if (this.at === first) throw this.syntaxError()
     this.#tokenAt = first
-    return withoutEscapes(this.text.slice(first, this.at))
+    return withoutEscapes(this.token(first, this.at))
   }
 
   /** Returns the text between the quotes that begin right here, with its escapes. */
@@ -67,7 +79,13 @@ export class QueryScanner {
     while (end < text.length && text[end] !== text[first]) end += text[end] === '\\' ? 2 : 1
     if (end >= text.length) throw this.syntaxError()
     this.at = end + 1
-    return text.slice(first + 1, end)
+    return this.token(first + 1, end)
+  }
+
+  token(first: number, end: number): string {
+    if (end - first > limits.tokenBytes)
+      throw beyondLimit('A word, tag or phrase', limits.tokenBytes, 'bytes')
+    return this.text.slice(first, end)
   }
 
   /** Takes a parameter if one is next, and returns its value. */

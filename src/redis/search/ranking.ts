@@ -78,7 +78,7 @@ export function* rank(
   const source = order && sortSourceOf(execution, order.property)
   const isReversed = order?.isDescending === true
   const leaders = new Leaders(count, order === undefined ? byScore : isReversed ? byValueDescending : byValue)
-  const hits = Hits.take()
+  const hits = Hits.take(parts)
   let total = 0
   // Values often grow with the ids, as times do. A visit in the wanted order then meets the leaders first.
   for (const part of isReversed ? parts.toReversed() : parts) {

@@ -18,7 +18,11 @@ test('each command has its recorded reply', () => {
       return line
     }
     const version = line[2] === '2' ? 2 : 3
-    const text = writeReply(store.run(command, version), version)
+    // The sizes in FT.INFO change with the layout of memory.
+    const text = writeReply(store.run(command, version), version).replace(
+      /_mb\r\n(?:\$\d+\r\n)?.*/g,
+      '_mb SIZE',
+    )
     return `  ${version} ${text
       .replace(/\$0\r\n/g, '""')
       .replace(/\$\d+\r\n/g, '')

@@ -49,7 +49,7 @@ export class Request implements QueryOptions {
     else if (option === 'VERBATIM') this.isVerbatim = true
     else if (option === 'NOSTOPWORDS') this.keepsStopWords = true
     else if (option === 'LANGUAGE') this.language = languageNamed(args.text(option))
-    else if (option === 'SCORER') this.scorer = args.keyword(option)
+    else if (option === 'SCORER') this.scorer = args.text(option)
     else if (option === 'BM25STD_TANH_FACTOR') this.tanhFactor = args.integer(option, 1, tanhFactorMax)
     else if (option === 'SLOP') this.slop = args.integer(option, -1)
     else if (option === 'INORDER') this.isInOrder = true

@@ -83,9 +83,10 @@ const scorers = new Map<string, Scorer>([
 ])
 
 export function scorerNamed(name: string, tanhFactor: number): Scorer {
-  const scorer = scorers.get(name)
+  const capitals = shown(name).toUpperCase()
+  const scorer = scorers.get(capitals)
   if (scorer !== undefined) return scorer
-  if (name !== 'BM25STD.TANH') throw new Refused(`No such scorer ${shown(name)}`)
+  if (capitals !== 'BM25STD.TANH') throw new Refused(`No such scorer ${shown(name)}`)
   return {
     ...bm25,
     finish: (sum, documents, doc) => Math.tanh(bm25.finish(sum, documents, doc) / tanhFactor),

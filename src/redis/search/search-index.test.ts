@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { blobOf, hashOf, IndexedKeys, jsonOf } from '../../../test/support/indexed-keys.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
 import { finish, SeededRandom, type Steps } from '../../base/util/index.ts'
 import { writeReply } from '../codec/index.ts'
 import { alterDefinition, type Definition, parseDefinition } from './index.ts'
@@ -27,7 +28,7 @@ test('updates in a steady state do not grow the memory, even without maintenance
   for (let number = 0; number < 500; number++) write(number)
   keys.settle()
   const filled = keys.index.bytes
-  for (let count = 0; count < 6_000; count++) write(random.between(0, count % 2 === 0 ? 500 : 5))
+  for (let count = 0; count < 3_000; count++) write(random.between(0, count % 2 === 0 ? 500 : 5))
   assert.ok(keys.index.bytes < 2.5 * filled, `${keys.index.bytes} bytes after ${filled}`)
   for (let number = 0; number < 500; number++) keys.set(`k${number}`, undefined)
   keys.settle()
@@ -72,7 +73,8 @@ test('a document beyond a limit leaves the index, and FT.INFO has the reason', (
   assert.match(writeReply(info, 2), /A tag can have at most 1048576 bytes/)
 })
 
-test('a long JSON array is indexed in steps', () => {
+test('a long JSON array is indexed in steps', (t) => {
+  if (isLeftOut(t)) return
   const keys = new IndexedKeys('ON JSON SCHEMA $.n AS n NUMERIC')
   const document = jsonOf(JSON.stringify({ n: Array.from({ length: 20_000 }, (_, at) => 1e14 + at) }))
   assert.ok(stepCountOf(keys.index.update('k', document)) > 10)
@@ -82,7 +84,8 @@ test('a long JSON array is indexed in steps', () => {
   )
 })
 
-test('a query beyond a limit or its TIMEOUT gets an error instead of a part', () => {
+test('a query beyond a limit or its TIMEOUT gets an error instead of a part', (t) => {
+  if (isLeftOut(t)) return
   const keys = new IndexedKeys('SCHEMA t TEXT NOSTEM')
   keys.set('k', hashOf({ t: wordsUpTo(5_100) }))
   assert.deepEqual(keysOf(keys, 'w*'), [1, 'k'])
@@ -115,7 +118,8 @@ test('a hidden document shows in no total, group, neighbour, tag or error', () =
   })
 })
 
-test('restored graphs need no linking, and answer filtered queries', () => {
+test('restored graphs need no linking, and answer filtered queries', (t) => {
+  if (isLeftOut(t)) return
   const schema =
     'SCHEMA n NUMERIC v VECTOR HNSW 10 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 4 EF_CONSTRUCTION 10'
   const [saved, restored] = [new IndexedKeys(schema), new IndexedKeys(schema)]

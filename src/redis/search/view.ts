@@ -49,7 +49,7 @@ function* eachKey(
   { mayRead }: Pick<Reader, 'mayRead'>,
   visit?: (key: string) => void,
 ): Steps<number> {
-  const [hits, work] = [Hits.take(), new Work()]
+  const [hits, work] = [Hits.take(snapshot.parts), new Work()]
   let count = 0
   for (const part of snapshot.parts) {
     hits.setAll(part.count)
