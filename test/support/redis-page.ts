@@ -39,6 +39,9 @@ export const notInRedis: readonly string[] = [
     OBJKEYS OBJLEN RESP SET STRAPPEND STRLEN TOGGLE TYPE`
     .split(/\s+/)
     .map((name) => `JSON.${name}`),
+  ...'AGGREGATE ALIASADD ALIASDEL ALIASUPDATE ALTER CONFIG CREATE CURSOR DROPINDEX INFO SEARCH TAGVALS _LIST'
+    .split(' ')
+    .map((name) => `FT.${name}`),
   'PEEK',
   'VDEL',
   'VGET',

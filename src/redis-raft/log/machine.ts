@@ -137,6 +137,11 @@ export class RedisMachine implements StateMachine<void> {
     return this.isAtRest && this.#unitCount >= this.#exactFrom
   }
 
+  /** Whether the dataset shows no commit unit in part. Unlike `isExact`, it allows uncommitted effects. */
+  get isWhole(): boolean {
+    return !this.#isApplying && !this.#isRestoring && this.#unitCount >= this.#exactFrom
+  }
+
   /** Whether nobody is changing the dataset, and it has no uncommitted effects. */
   get isAtRest(): boolean {
     return !this.#isApplying && !this.#isRestoring && this.speculation === undefined

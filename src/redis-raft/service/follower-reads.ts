@@ -12,7 +12,18 @@ import {
 } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { type Call, hasMissedSplit, whileValid } from './call.ts'
+import type { IndexWork } from './index-work.ts'
 import type { Replica } from './replica.ts'
+
+interface FollowerReadsOptions {
+  readonly replica: Replica
+  readonly machine: RedisMachine
+  readonly indexWork: IndexWork
+  readonly server: RedisServer
+  readonly time: Time
+  /** Whether this node is the only voter and its disk is full, so that no leader can take a call. */
+  isStalled(): boolean
+}
 
 export const diskFull: Reply = {
   error: 'MISCONF The disk is full. Changes are refused until there is space, reads work.',
@@ -29,9 +40,11 @@ export class FollowerReads {
   readonly #replica: Replica
   readonly #machine: RedisMachine
   readonly #time: Time
+  readonly #options: FollowerReadsOptions
 
-  constructor(options: { replica: Replica; machine: RedisMachine; server: RedisServer; time: Time }) {
+  constructor(options: FollowerReadsOptions) {
     const { replica, machine, server, time } = options
+    this.#options = options
     this.#replica = replica
     this.#machine = machine
     this.#time = time
@@ -39,6 +52,7 @@ export class FollowerReads {
     this.engine = server.engineOn({
       databaseOf: replica.databases(({ command }) => (command.access === 'write' ? diskFull : undefined)),
       watch: () => replica.dataset.watch(() => time.wallMs()),
+      search: options.indexWork.backend(),
       peers: {
         isAlone: () => false,
         isSharded: () => false,
@@ -61,7 +75,7 @@ export class FollowerReads {
     )
   }
 
-  /** Returns the replies, or `retry` if an entry was applied while the reads paused. */
+  /** Returns the replies, or `retry` if an entry was applied while the reads paused, or if a query needs the leader. */
   run(call: Call): Replies | 'retry' | Promise<readonly Reply[] | 'retry'> {
     return call.client.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call))
   }
@@ -72,6 +86,9 @@ export class FollowerReads {
     const isValid = (): boolean =>
       machine.isExact && machine.changeCount === changeCount && !hasMissedSplit(call, machine)
     if (machine.isExact) this.#replica.begin(Math.max(machine.timeMs, Math.floor(this.#time.wallMs())), false)
+    const { indexWork, isStalled } = this.#options
+    if (machine.isExact && !isStalled() && !indexWork.canRunAtFollower(call, this.#replica.nowMs))
+      return 'retry'
     return whileValid<Replies>(() => this.start(call, () => true), isValid)
   }
 

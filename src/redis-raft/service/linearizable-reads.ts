@@ -7,6 +7,7 @@ import type { RedisMachine } from '../log/index.ts'
 import { type Call, hasMissedSplit, type Outcome, whileValid } from './call.ts'
 import { firstKeysOf } from './first-keys.ts'
 import { type FollowerReads, isRead } from './follower-reads.ts'
+import { type IndexWork, isFollowerQuery } from './index-work.ts'
 import type { LoggedSettings } from './logged-settings.ts'
 import { type ReadReports, reportedKeySizeMax } from './read-reports.ts'
 import type { Replica } from './replica.ts'
@@ -16,6 +17,7 @@ interface LinearizableReadsOptions {
   readonly machine: RedisMachine
   readonly replica: Replica
   readonly reads: Pick<FollowerReads, 'engine' | 'start'>
+  readonly indexWork: Pick<IndexWork, 'canRunAtFollower'>
   readonly reports: ReadReports
   readonly settings: Pick<LoggedSettings, 'areKnown'>
   readonly time: Time
@@ -134,7 +136,8 @@ export class LinearizableReads {
     if (leaderMs === undefined || !this.#isLikeLeader()) return 'retry'
     const nowMs = Math.max(leaderMs, machine.timeMs)
     // Only the leader may hide a key or a field: it commits that first, so that no node shows it again.
-    if (this.#namesExpired(call, nowMs)) return 'retry'
+    if (this.#namesExpired(call, nowMs) || !this.#options.indexWork.canRunAtFollower(call, nowMs))
+      return 'retry'
     replica.begin(nowMs, false)
     const { changeCount } = machine
     const isValid = (): boolean => machine.changeCount === changeCount && !hasMissedSplit(call, machine)
@@ -237,9 +240,10 @@ function isForFollower({ batches, watchCount, client }: Call): boolean {
 
 /**
  * Returns the number of keys of a request, or Infinity if a follower cannot run it. A follower can if the request names all its
- * keys, and its reply follows from their values.
+ * keys, and its reply follows from their values, or if it is a query of an index.
  */
 function keyCountOf(request: Request): number {
+  if (request.command.isSearch && isFollowerQuery(request)) return 0
   const keys = isRead(request) && !request.command.flags.has('unreplicated') ? request.keys : undefined
   return keys?.every(isReported) === true ? keys.length : Number.POSITIVE_INFINITY
 }

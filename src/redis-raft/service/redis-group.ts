@@ -17,7 +17,9 @@ import { FollowerReads } from './follower-reads.ts'
 import { ForwardedCalls, leaseMs } from './forwarded-calls.ts'
 import { Forwarder } from './forwarder.ts'
 import { freeze, freezeImage } from './freeze.ts'
+import type { GraphFilesOptions } from './graph-files.ts'
 import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
+import { IndexWork } from './index-work.ts'
 import { Leadership } from './leadership.ts'
 import { LinearizableReads } from './linearizable-reads.ts'
 import { LogEvents } from './log-events.ts'
@@ -54,6 +56,8 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly random: () => number
   /** The largest size of a part in the log, without its head. */
   readonly partBytesMax?: number | undefined
+  /** Where the vector graphs of search indexes are saved. */
+  readonly files?: GraphFilesOptions['files']
   /** Set only if the group is a shard of the sharded database. */
   readonly shard?: { readonly counts: KeyCounts; slotEnd(): number } | undefined
 }
@@ -63,6 +67,7 @@ interface Running {
   readonly group: Group<void>
   readonly machine: RedisMachine
   readonly replica: Replica
+  readonly indexWork: IndexWork
   readonly reads: FollowerReads
   readonly linearizableReads: LinearizableReads
 }
@@ -73,7 +78,7 @@ const partBytesDefault = 1024 * 1024
 const snapshotCount = 16
 /** A snapshot visits every key, so each of its bytes costs more than one of the log. */
 const snapshotLogShare = 4
-/** The cluster version from which all nodes can apply the effects of JSON documents. */
+/** The cluster version from which all nodes can apply the effects of JSON documents, and know search indexes. */
 const documentsClusterVersion = 7
 const tickMs = 100
 const stallTicks = 25
@@ -168,10 +173,17 @@ export class RedisGroup implements Routes {
     this.#replica ??= new Replica({
       ...this.#options,
       changed: (database, key) => this.#leading?.leadership.engine.changed(database, key),
-      allowsDocuments: () => this.#options.nodes.clusterVersion >= documentsClusterVersion,
+      allowsDocuments: this.#allowsDocuments,
       usedAsFollower: (database, key) => this.reports.used(database, key),
     })
     return this.#replica
+  }
+
+  readonly #allowsDocuments = (): boolean => this.#options.nodes.clusterVersion >= documentsClusterVersion
+
+  /** The search indexes of this node's replica, or undefined if it has none. */
+  get indexWork(): IndexWork | undefined {
+    return this.#running?.indexWork
   }
 
   /** Whether this node applies every change. A replica that is being moved here or away does not count. */
@@ -361,17 +373,33 @@ export class RedisGroup implements Routes {
           shape.failed(error)
         },
       })
-      const reads = new FollowerReads({ replica, machine, server, time })
+      const indexWork = new IndexWork({
+        ...this.#options,
+        replica,
+        machine,
+        turns: server.state.turns,
+        allowsIndexes: this.#allowsDocuments,
+        hasCaughtUp: () => this.#hasCaughtUp,
+      })
+      const reads = new FollowerReads({
+        replica,
+        machine,
+        indexWork,
+        server,
+        time,
+        isStalled: () => this.isStalled,
+      })
       const linearizableReads = new LinearizableReads({
         group,
         machine,
         replica,
+        indexWork,
         reads,
         reports: this.reports,
         settings: this.#settings,
         time,
       })
-      const running = { group, machine, replica, reads, linearizableReads }
+      const running = { group, machine, replica, indexWork, reads, linearizableReads }
       this.#running = running
       this.failure = undefined
       this.#chooseEvents(running)
@@ -406,6 +434,7 @@ export class RedisGroup implements Routes {
     this.#tail.end()
     this.#images.closeAll()
     this.#running?.linearizableReads.stop()
+    this.#running?.indexWork.stop()
     this.reports.stop()
     this.forwarder.stop()
     this.#changed()
@@ -413,11 +442,12 @@ export class RedisGroup implements Routes {
 
   #replicaEnded(): void {
     if (this.#running === undefined) return
-    const { machine } = this.#running
+    const { machine, indexWork } = this.#running
     this.#leading?.leadership.end()
     this.#leading?.calls.end()
     this.#leading = undefined
     machine.abandon()
+    indexWork.stop()
     this.#images.closeAll()
     this.#running = undefined
     this.#hasCaughtUp = false
@@ -613,6 +643,7 @@ export class RedisGroup implements Routes {
         this.#startTicker()
         this.#watchDisk(this.#running)
         this.#chooseEvents(this.#running)
+        this.#running.indexWork.tick()
       }
       this.leadership()
       this.#leading?.leadership.tick()

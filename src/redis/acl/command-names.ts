@@ -11,7 +11,7 @@ const rootOnly: ReadonlySet<string> = new Set(['acl|setuser', 'acl|deluser', 'sy
  * Commands and categories that Redis has and Quorate lacks, besides those of `whyLeftOut`. A rule may name them, to no effect.
  */
 const absent: ReadonlySet<string> = new Set([
-  ...'array bloom cms cuckoo search tdigest timeseries topk'.split(' ').map((name) => `@${name}`),
+  ...'array bloom cms cuckoo tdigest timeseries topk'.split(' ').map((name) => `@${name}`),
   ...subcommandNames('acl', 'load save'),
   ...subcommandNames(
     'cluster',

@@ -4,7 +4,7 @@ import { commandFacts, type Facts, type Group, subcommandsOf } from '../commands
 /** The ACL categories, in the order of ACL CAT. */
 export const categories: readonly string[] = words(
   `keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous
-  connection transaction scripting json`,
+  connection transaction scripting json search`,
 )
 
 /** The part of a command's `Facts` that classifies the command or a subcommand. */

@@ -23,6 +23,7 @@ export interface Setting {
 }
 
 const int32Max = 2 ** 31 - 1
+const searchResultsMax = 1_000_000
 const percentileCountMax = 32
 /** The most entries that the slow log and the ACL log can be set to. Each entry of the slow log can take 5 KB. */
 const logSizeMax = 10_000
@@ -56,6 +57,10 @@ const effective: Readonly<Record<string, Setting>> = {
   'latency-monitor-threshold': integer(0),
   'latency-tracking': yesOrNo('yes'),
   'latency-tracking-info-percentiles': { initial: '50 99 99.9', parse: parsePercentiles },
+  'search-default-dialect': integer(1, 1, 4),
+  'search-max-aggregate-results': resultLimit(),
+  'search-max-search-results': resultLimit(),
+  'search-timeout': integer(0),
 }
 
 /** Settings without an effect: they tune how Redis stores and frees values. Quorate remembers them for programs that set them. */
@@ -85,6 +90,8 @@ const remembered: Readonly<Record<string, Setting>> = {
   hz: integer(10, 0, int32Max),
   rdbcompression: yesOrNo('yes'),
   'repl-backlog-size': bytes(1_048_576),
+  // A query that passes its timeout always fails, because it never returns a part of its result.
+  'search-on-timeout': oneOf('fail', ['fail', 'return']),
   'sanitize-dump-payload': oneOf('no', ['no', 'yes', 'clients']),
 }
 
@@ -144,6 +151,12 @@ function integer(initial: number, min = 0, max = Number.MAX_SAFE_INTEGER): Setti
       return isInRange ? text : { problem: `argument must be between ${min} and ${max} inclusive` }
     },
   }
+}
+
+/** A limit for the results of a query. As in Redis, -1 stands for the highest one. */
+function resultLimit(): Setting {
+  const { initial, parse } = integer(searchResultsMax, 0, searchResultsMax)
+  return { initial, parse: (text) => (text === '-1' ? initial : (parse as Parser)(text)) }
 }
 
 function oneOf(

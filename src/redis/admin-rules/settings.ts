@@ -34,6 +34,10 @@ export interface CurrentSettings {
   readonly spikeMs: number
   readonly tracksLatency: boolean
   readonly percentiles: readonly number[]
+  /** What holds for a query that does not say otherwise. A timeout of 0 is none. */
+  readonly search: Readonly<
+    Record<'timeoutMs' | 'dialect' | 'searchResultsMax' | 'aggregateResultsMax', number>
+  >
 }
 
 /** An error message shows at most this many bytes of a setting's name. */
@@ -112,6 +116,12 @@ export class Settings {
       spikeMs: number('latency-monitor-threshold') || Number.POSITIVE_INFINITY,
       tracksLatency: this.text('latency-tracking') === 'yes',
       percentiles: this.text('latency-tracking-info-percentiles').split(' ').filter(Boolean).map(Number),
+      search: {
+        timeoutMs: number('search-timeout'),
+        dialect: number('search-default-dialect'),
+        searchResultsMax: number('search-max-search-results'),
+        aggregateResultsMax: number('search-max-aggregate-results'),
+      },
     }
   }
 }

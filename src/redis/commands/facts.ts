@@ -53,6 +53,7 @@ export type Group =
   | 'geo'
   | 'stream'
   | 'json'
+  | 'search'
   | 'pubsub'
   | 'connection'
   | 'transaction'

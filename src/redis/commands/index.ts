@@ -16,7 +16,7 @@
  * `long-double`, `glob`, `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with
  * `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that
  * `redis/server` runs: `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands. `json-commands`
- * has the records for `redis/json`.
+ * has the records for `redis/json`, and `search-commands` those for search indexes.
  *
  * Source: the command reference of Redis.
  */
@@ -53,6 +53,7 @@ export { copyValue } from './rdb-values.ts'
 export { commandFacts, findCommand, isWriteRequest, mayGrow, requestKeys } from './records.ts'
 export { redisVersions, versionNumberOf } from './redis-version.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
+export { noIndexes } from './search-commands.ts'
 export { type ServerCommand, serverCommands } from './server-commands.ts'
 export { isTooLarge, showFieldTexts, showTextOrNothing } from './shown-items.ts'
 export { pack, unpack } from './stream.ts'

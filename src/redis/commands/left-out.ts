@@ -12,6 +12,18 @@ const rows: readonly (readonly [names: string, reason: string])[] = [
       'ARRING ARSCAN ARSEEK ARSET',
     'Quorate leaves out arrays',
   ],
+  ['FT.SUGADD FT.SUGDEL FT.SUGGET FT.SUGLEN', 'Quorate leaves out suggestions. Use a prefix query'],
+  ['FT.SYNADD FT.SYNDUMP FT.SYNUPDATE', 'Quorate leaves out synonyms'],
+  [
+    'FT.SPELLCHECK FT.DICTADD FT.DICTDEL FT.DICTDUMP',
+    'Quorate leaves out spelling correction and its dictionaries',
+  ],
+  ['FT.EXPLAIN FT.EXPLAINCLI FT.PROFILE', 'Quorate does not show the plans of queries'],
+  ['FT.HYBRID', 'Quorate leaves out the fusion of two rankings. Use FT.AGGREGATE with KNN and ADDSCORES'],
+  [
+    'FT.ADD FT.DEL FT.DROP FT.GET FT.MGET',
+    'Redis has deprecated it. Use the commands of hashes, and FT.DROPINDEX',
+  ],
   ['HOTKEYS', 'Quorate does not measure the load of single keys. OBJECT FREQ shows how often one is used'],
   ['COMMANDLOG', 'Quorate records only slow commands. Use SLOWLOG'],
   ['CLUSTERSCAN', 'a cursor belongs to one node. Use SCAN at each primary'],
@@ -29,13 +41,16 @@ const rows: readonly (readonly [names: string, reason: string])[] = [
 const reasons: ReadonlyMap<string, string> = new Map(
   rows.flatMap(([names, reason]) => names.split(' ').map((name) => [name, reason])),
 )
-const modulePrefix = /^(_?FT|BF|CF|CMS|TOPK|TDIGEST|TS)\./
-const noModules = 'Quorate leaves out the modules of Redis, such as search, time series and Bloom filters'
+const modulePrefix = /^(BF|CF|CMS|TOPK|TDIGEST|TS)\./
+const searchPrefix = /^_?FT\./
+const noSuchSearch = 'Quorate leaves out this search command'
+const noModules = 'Quorate leaves out the modules of Redis, such as time series and Bloom filters'
 /** No name in this file is longer. */
 const nameSizeMax = 32
 
 /** Returns why Quorate lacks a command, whose `name` is in any letter case. Undefined if it knows no reason. */
 export function whyLeftOut(name: string): string | undefined {
   const upper = name.slice(0, nameSizeMax).toUpperCase()
-  return modulePrefix.test(upper) ? noModules : reasons.get(upper)
+  if (modulePrefix.test(upper)) return noModules
+  return reasons.get(upper) ?? (searchPrefix.test(upper) ? noSuchSearch : undefined)
 }

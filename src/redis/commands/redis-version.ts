@@ -1,6 +1,6 @@
 // Libraries choose their commands by the reported version, so it is the newest one whose data commands all work in database 0.
 export const redisVersions = {
-  /** The version stays below 8, because Redis 8 would also promise search and vector sets. */
+  /** The version stays below 8, because Redis 8 would also promise vector sets and Bloom filters. */
   consistent: '7.4.7',
   /** This mode lacks the TTLs of hash fields, which came with 7.4. */
   alwaysWritable: '7.2.4',

@@ -182,6 +182,16 @@ const records: Readonly<Record<string, ServerCommand>> = {
       ],
     ],
   },
+  // It is not in the category `search`, whose users must not change the limits of all others.
+  'FT.CONFIG': {
+    ...server,
+    arity: -2,
+    flags: ['anyUser'],
+    subcommands: [
+      [3, 'GET (<option> | *)', 'Returns settings of search.', 'admin', 'anyUser'],
+      [4, 'SET <option> <value>', 'Changes a setting of search, as CONFIG SET does.', 'admin', 'leased'],
+    ],
+  },
   INFO: { ...server, arity: -1, flags: ['dangerous', 'anyUser', 'inScripts'] },
   SLOWLOG: {
     ...server,

@@ -19,7 +19,7 @@
  * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.
  *
  * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `packed-changes`, `sealed-effects`,
- * `dataset-keyspace`, `dataset`, `renames`, `frozen-dataset`.
+ * `dataset-keyspace`, `dataset`, `renames`, `frozen-dataset`, `followed-keys`.
  * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
  * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
  * Trims: `survivors`.
@@ -29,7 +29,8 @@ export { Dataset } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
 export { EffectDecoder, effectsInChunks } from './effect-decoder.ts'
 export { type Effect, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
+export type { FollowedKeys, Pin } from './followed-keys.ts'
 export type { FrozenDataset } from './frozen-dataset.ts'
 export { idOf, type Moment, type Name, targetOf } from './renames.ts'
 export type { Effects } from './sealed-effects.ts'
-export { renameCountIn, systemDatabase } from './state.ts'
+export { indexKeysOf, renameCountIn, systemDatabase } from './state.ts'

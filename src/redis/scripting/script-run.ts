@@ -15,8 +15,8 @@ export interface Caller {
   readonly isAlone: boolean
   /** The system database, where scripts are cached. Undefined in the always-writable database, which uses its node's cache. */
   readonly system?: SystemKeys | undefined
-  /** Runs a command with the permissions that the client has now. */
-  call(args: readonly string[]): Reply | Steps<Reply>
+  /** Runs a command with the permissions that the client has now. `version` is that of `redis.setresp`. */
+  call(args: readonly string[], version?: 2 | 3): Reply | Steps<Reply>
   /** Called for a command that the script may not call now. */
   refused?(args: readonly string[], refusal: Reply): void
   /** Whether the client's permissions allow a command. Undefined if there is no such command. */
@@ -179,7 +179,7 @@ export class ScriptRun {
     this.#spend(commandSteps + steps + Math.ceil(bytes * costs.copiedByte), isWrite)
     if (++this.#commandCount % commandsPerCheck === 0) this.#options.meter.checkNow()
     this.#hasWritten ||= isWrite
-    const work = this.caller.call(args)
+    const work = this.caller.call(args, this.version)
     const mayDiffer = this.version === 2 && (isLong(work) || isList(work))
     const inResp2 = mayDiffer ? findCommand(args[0] ?? '')?.inResp2 : undefined
     return inResp2 === undefined

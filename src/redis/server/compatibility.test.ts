@@ -12,6 +12,7 @@ const redisCommandCount = 250
 
 const commandTests = [
   'src/redis-raft/service/failover.test.ts',
+  'src/redis-raft/service/search.test.ts',
   'src/redis/commands/commands.test.ts',
   'src/redis/commands/dump-commands.test.ts',
   'src/redis/commands/geo-commands.test.ts',

@@ -18,6 +18,7 @@ import {
   pubsubSubcommands,
   runBlockingCommand,
   runScript,
+  runSearchCommand,
   runSessionCommand,
   runSubcommand,
   runsInAttempts,
@@ -84,6 +85,7 @@ function dispatch(call: Call, request: Request, context: Context): Work {
   const { command } = request
   const { problem } = request
   if (problem !== undefined) return [problem]
+  if (command.isSearch) return runSearchCommand(call, request, context)
   switch (command.kind) {
     case 'script':
       return runsInAttempts(call)
@@ -110,6 +112,7 @@ function inOwnList(reply: Reply): Replies {
 
 function runsOnKeyspace(request: Request, context: Context): boolean {
   const { command, texts } = request
+  if (command.isSearch) return false
   // In a script, every data command runs directly: a script cannot wait, neither in XREAD nor for other nodes.
   if (context === 'lua') return command.data !== undefined
   // Only MEMORY USAGE is about a key.

@@ -45,6 +45,7 @@ export {
   mayStartWrite,
   noticeKinds,
   type Presence,
+  type SearchBackend,
   type Sentinel,
   type ServerState,
   type SharedChannels,
@@ -53,7 +54,15 @@ export {
 } from './clients/index.ts'
 export { emptyBackend } from './empty-backend.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
-export { inAttempts, replyBeforeTurn, runsInAttempts, waitMsMax, withScriptSource } from './handlers/index.ts'
+export {
+  deletesDocuments,
+  inAttempts,
+  replyBeforeTurn,
+  runAgain,
+  runsInAttempts,
+  waitMsMax,
+  withScriptSource,
+} from './handlers/index.ts'
 export { type PipelineCall, PipelineRun } from './pipeline-run.ts'
 export {
   type Backend,

@@ -10,6 +10,7 @@ import {
   type Waiter,
 } from './clients/index.ts'
 import { startBatch, thenUnblock } from './dispatch.ts'
+import { deletesDocuments } from './handlers/index.ts'
 import {
   type Batch,
   isReady,
@@ -54,6 +55,8 @@ export class PipelineRun {
   readonly #call: Call
   readonly #out: ReplyWriter
   #quickCount = 0
+  /** The first batches that are known to have no write. */
+  #readCount = 0
   /** Set when no further batch runs. */
   #result: Replies | undefined
 
@@ -72,7 +75,10 @@ export class PipelineRun {
     )
   }
 
-  /** Returns one reply for each of the first batches, or a promise if the only one has blocked. Call it in `runIsolated`. */
+  /**
+   * Returns one reply for each of the first batches, or a promise of them if the only one has blocked, or if the last one is a
+   * long query. Call it in `runIsolated`.
+   */
   start(): Work {
     const { client, form } = this.#pipeline
     client.server.turns.noteRequest()
@@ -95,7 +101,7 @@ export class PipelineRun {
 
   /** Whether the request is a data command that needs no eviction or tracking before it runs. Nearly all requests are. */
   #isPlain({ command }: Request): boolean {
-    if (command.kind !== 'data' || command.subcommands !== undefined) return false
+    if (command.kind !== 'data' || command.subcommands !== undefined || command.isSearch) return false
     const { client } = this.#call
     return command.access === 'read' || (!client.isNoLoop && client.hasRoom())
   }
@@ -116,10 +122,26 @@ export class PipelineRun {
   }
 
   #runBatch(batch: Batch): Steps<void> | undefined {
+    if (!batch.isTransaction && batch.command.isSearch && this.#mustBeginCall(batch)) {
+      this.#result = this.#out.endPipeline()
+      return undefined
+    }
     const { client, engine } = this.#call
     const needsRoom = hasWrite(batch) && !client.hasRoom()
     const work = thenUnblock(engine, needsRoom ? this.#makeRoomAndStart(batch) : this.#start(batch, true))
     return isSteps(work) ? this.#collectAfter(batch, work) : this.#collect(batch, work)
+  }
+
+  /**
+   * Whether a search command must wait for the next call, because it may go on in the background. The replies of earlier writes
+   * belong into the log with their effects, and a call that deletes documents may run twice.
+   */
+  #mustBeginCall(request: Request): boolean {
+    const { batches } = this.#pipeline
+    const { count } = this.#out
+    if (request.command.access === 'write') return count > 0 && deletesDocuments(request)
+    while (this.#readCount < count && !hasWrite(batches[this.#readCount] as Batch)) this.#readCount++
+    return this.#readCount < count
   }
 
   *#proceedInSteps(first: Steps<void> | undefined): Steps<Replies> {
@@ -130,7 +152,8 @@ export class PipelineRun {
   #collect(batch: Batch, replies: Replies): Steps<void> | undefined {
     if (batch.isTransaction) this.#place.watched.clear()
     if (isReady(replies)) return this.#add(replies[0] as Reply, !batch.isTransaction && batch.isQuick)
-    this.#result = replies
+    const earlier = this.#out.count === 0 ? undefined : this.#out.endPipeline()
+    this.#result = earlier === undefined ? replies : replies.then((last) => [...earlier, ...last])
     return undefined
   }
 

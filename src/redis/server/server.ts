@@ -324,9 +324,9 @@ export class RedisServer {
   /** Returns an engine on these databases. The caller must report changed keys to the engine's `changed`. */
   engineOn(
     backend: Omit<ConsistentBackend, 'announce'> &
-      Partial<ConsistentBackend & Pick<Engine, 'writtenBytes' | 'slotKeys'>>,
+      Partial<ConsistentBackend & Pick<Engine, 'writtenBytes' | 'slotKeys' | 'search'>>,
   ): Engine {
-    const { watch, peers, announce, slotKeys, writtenBytes = () => 0 } = backend
+    const { watch, peers, announce, slotKeys, search, writtenBytes = () => 0 } = backend
     const { channels } = this
     const eventSetting = (): string => this.admin.settings.current.keyspaceEvents
     const isTooMuch = (bytes: number): boolean => this.#isTooMuch(bytes)
@@ -358,6 +358,7 @@ export class RedisServer {
       system,
       announce,
       slotKeys,
+      search,
       writtenBytes,
       publisher,
       blocking,

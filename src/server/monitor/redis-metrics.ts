@@ -37,6 +37,8 @@ function modeFamilies({ mode, group, shards, forwardedCalls }: DatabasesStatus):
     family('has_leader', 'Whether the consistent databases have a leader.', group.leader !== noNode),
     family('is_leader', 'Whether this member leads the consistent databases.', group.role === 'leader'),
     family('dataset_bytes', 'An estimate of the memory of the consistent databases.', group.bytes),
+    family('index_bytes', 'The memory of the search indexes on this member.', group.indexBytes),
+    family('index_backlog', 'Changed keys that the search indexes have not read yet.', group.indexBacklog),
   ]
   const ofShards = shards && [
     family('shards', 'Shards of the sharded database.', shards.count),

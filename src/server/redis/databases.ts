@@ -78,6 +78,9 @@ export interface DatabasesStatus {
     readonly keys: readonly number[]
     /** An estimate of the memory of all databases. */
     readonly bytes: number
+    /** The memory of the search indexes, and the changed keys that they have not read yet. */
+    readonly indexBytes: number
+    readonly indexBacklog: number
   }
 }
 
@@ -126,7 +129,11 @@ export class Databases {
       marks,
     )
     this.#keeper = keeper
-    this.consistent = new ConsistentRedis({ ...options, random: () => random.unit() })
+    this.consistent = new ConsistentRedis({
+      ...options,
+      files: { disk: options.disk, directory: `${options.dataDirectory}/redis-graphs` },
+      random: () => random.unit(),
+    })
     this.sharded = new ShardedRedis({
       ...options,
       server: options.clusterServer,
@@ -237,8 +244,10 @@ export class Databases {
     const { role, term, leader, lastTerm, lastIndex, commitIndex, appliedIndex } = group.status()
     const keys = Array.from({ length: databaseCount }, (_, number) => dataset.counts(number).keys)
     const bytes = dataset.usedBytes
+    const indexes = this.consistent.routes.indexWork?.indexes
+    const ofIndexes = { indexBytes: indexes?.bytes ?? 0, indexBacklog: indexes?.backlogCount ?? 0 }
     const log = { lastTerm, lastIndex, commitIndex, appliedIndex }
-    return { ...status, group: { role, term, leader, ...log, keys, bytes } }
+    return { ...status, group: { role, term, leader, ...log, keys, bytes, ...ofIndexes } }
   }
 
   /** The problems of the Redis data, as texts for operators with the next steps. */

@@ -26,7 +26,7 @@ const draws: readonly ((random: SeededRandom) => Args)[] = [
 ]
 
 /** The Redis of this test has no modules, so it refuses a rule that names their categories. */
-const plainCategories = categories.filter((category) => category !== 'json')
+const plainCategories = categories.filter((category) => category !== 'json' && category !== 'search')
 
 async function startReal(t: TestContext): Promise<RealRedis> {
   const real = await RealRedis.start(present(process.env.REDIS_SERVER, 'REDIS_SERVER is set'))

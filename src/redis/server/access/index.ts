@@ -5,5 +5,5 @@
  * Files in reading order: `login`, `needs` (the permissions that a request needs), `permissions`.
  */
 export { Login, type RedisAccess, refusalFor } from './login.ts'
-export { keyNeedsOf } from './needs.ts'
+export { keyNeedsOf, type Need } from './needs.ts'
 export { denialOf, mayAdminister } from './permissions.ts'

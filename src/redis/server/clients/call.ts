@@ -30,6 +30,8 @@ export class Call implements Database {
   readonly tracksLatency: boolean
   /** Gets the keys that are read, while a script of a client that tracks keys runs. */
   readKeys: StringSet | undefined
+  /** The protocol version in which the running script gets its replies. */
+  scriptVersion: 2 | 3 = 2
   #database: Database
 
   constructor(client: Client, engine: Engine, databaseNumber: number, waiter: Waiter, out?: ReplyWriter) {

@@ -32,6 +32,7 @@ import type { Blocking } from './blocking.ts'
 import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
+import type { SearchBackend } from './search-backend.ts'
 import type { Tracking } from './tracking.ts'
 
 /** What depends on how a database is replicated. The consistent mode lacks the optional methods, so it never pays for a call. */
@@ -106,6 +107,8 @@ export interface Engine {
   readonly system: SystemKeys | undefined
   readonly announce: ConsistentBackend['announce'] | undefined
   readonly slotKeys: SlotKeys | undefined
+  /** Undefined for the always-writable database. */
+  readonly search: SearchBackend | undefined
   /** Returns the bytes that wait for the log of the consistent databases. Within a task, the number never falls. */
   writtenBytes(): number
   readonly publisher: Publisher

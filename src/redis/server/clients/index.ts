@@ -6,6 +6,7 @@
  *   records them.
  * - Clients that wait: `blocking`, `waiting-clients`, `abandoned-writes`.
  * - Pushes: `publisher`, `tracking`. `forbidden-listeners` closes the clients that may no longer get them.
+ * - `search-backend`: the search indexes, as commands use them.
  * - `migrate-target`: the connection that MIGRATE opens to another server.
  */
 export { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
@@ -37,6 +38,7 @@ export {
   showToMonitors,
 } from './observation.ts'
 export { noticeKinds, Publisher, type SharedChannels } from './publisher.ts'
+export type { SearchBackend } from './search-backend.ts'
 export { closeListenerAtExpiry } from './token-expiry.ts'
 export { type Tracker, Tracking, type TrackingOptions } from './tracking.ts'
 export type { Presence } from './waiting-clients.ts'

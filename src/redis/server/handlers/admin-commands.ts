@@ -10,6 +10,7 @@ import { readStatistics } from './command-statistics.ts'
 import { configSubcommands, resetStatistics } from './config-command.ts'
 import { diagnosisRequests, latencySubcommands, monitor, slowLogSubcommands } from './diagnosis-commands.ts'
 import { information, memorySubcommands } from './information.ts'
+import { searchConfigSubcommands } from './search-config.ts'
 import { runSubcommand } from './subcommands.ts'
 
 const nodeRequests = [...clientRequests, ...diagnosisRequests, readStatistics, resetStatistics]
@@ -26,6 +27,7 @@ export const adminCommands: Readonly<
       ? inList(describeCommands([]))
       : runSubcommand(commandSubcommands, client, request),
   CONFIG: (client, request) => runSubcommand(configSubcommands, client, request),
+  'FT.CONFIG': (client, request) => runSubcommand(searchConfigSubcommands, client, request),
   INFO: (client, { args }) => information(client, args.slice(1)),
   LATENCY: (client, request) => runSubcommand(latencySubcommands, client, request),
   MEMORY: (client, request) => runSubcommand(memorySubcommands, client, request),

@@ -17,7 +17,7 @@ export const resetStatistics: NodeRequest = {
 
 export const configSubcommands: Subcommands = {
   GET: get,
-  SET: set,
+  SET: setConfig,
   RESETSTAT: (client) => everywhere(client, resetStatistics, [], () => ok),
   // There is nothing to rewrite: each change was durable before its reply.
   REWRITE: () => [ok],
@@ -34,7 +34,7 @@ function* get({ server }: Client, patterns: readonly string[]): Steps<readonly R
   return [{ map: [...found].flatMap((name) => [name, server.admin.settings.text(name)]) }]
 }
 
-function set({ server, mode, guard }: Client, args: readonly string[]): Replies {
+export function setConfig({ server, mode, guard }: Client, args: readonly string[]): Replies {
   const { settings, cluster } = server.admin
   const read = args.length % 2 === 1 ? syntaxError : readChanges(args)
   if ('error' in read) return [read]

@@ -7,6 +7,7 @@
  * - `channel-commands`, `blocking-commands`, `tracking-commands`, `cluster-command`, `sync-command`.
  * - Scripts: `script-commands` with `script-caller`, `script-cache-commands`, `function-commands`, `replicated-scripts`,
  *   `busy-script`.
+ * - Search indexes: `search-commands`, `index-queries`, `index-changes`, `index-access`, `search-config`.
  * - MIGRATE: `migrate-request`, `migration`.
  * - Administration: `admin-commands` and `everywhere`, then `config-command`, `information`, `command-statistics`,
  *   `diagnosis-commands`, `client-command`, `command-command`, `acl-command` with `acl-changes`.
@@ -22,10 +23,12 @@ export {
   pubsubSubcommands,
 } from './channel-commands.ts'
 export { stopMonitor } from './diagnosis-commands.ts'
+export { deletesDocuments, runAgain } from './index-changes.ts'
 export { migrateIsNotAtomic } from './migrate-request.ts'
 export { Migration } from './migration.ts'
 export { afterLibraries, systemKeysOn, withLoadedScripts } from './replicated-scripts.ts'
 export { restoreScriptOrigin, runScript, withScriptSource } from './script-commands.ts'
+export { runSearchCommand } from './search-commands.ts'
 export { crossesModes, runSessionCommand, select, selectWithin } from './session-commands.ts'
 export { runSubcommand } from './subcommands.ts'
 export { chunkBytes, sync } from './sync-command.ts'

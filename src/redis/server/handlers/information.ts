@@ -8,9 +8,11 @@ import { type SentinelView, sentinelFields } from '../../sentinel/index.ts'
 import { type Client, modeAt, type ServerState } from '../clients/index.ts'
 import { inList, ok, Request, type Work } from '../requests/index.ts'
 import { withAllStatistics } from './command-statistics.ts'
+import { modulesOf } from './search-config.ts'
 import type { Subcommands } from './subcommands.ts'
 
-type Fields = Readonly<Record<string, string | number | undefined>>
+/** A field with a list has one line for each item. */
+type Fields = Readonly<Record<string, string | number | undefined | readonly string[]>>
 
 /** The average TTL in INFO is estimated from this many keys. */
 const ttlSampleCount = 16
@@ -31,7 +33,7 @@ const sections: readonly Section[] = [
   { name: 'Stats', read: statisticsFields },
   { name: 'Replication', read: ({ server }) => replicationFields(server) },
   { name: 'CPU', read: ({ server }) => cpuFields(server) },
-  { name: 'Modules', read: () => ({}) },
+  { name: 'Modules', read: moduleFields },
   {
     name: 'Commandstats',
     isExtra: true,
@@ -78,8 +80,10 @@ function* describeNode(client: Client, names: readonly string[]): Steps<readonly
 }
 
 function textOf(section: string, fields: Fields): string {
-  const known = Object.entries(fields).filter(([, value]) => value !== undefined)
-  return `# ${section}\r\n${known.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
+  const lines = Object.entries(fields).flatMap(([field, value = []]) =>
+    [value].flat().map((item) => `${field}:${item}\r\n`),
+  )
+  return `# ${section}\r\n${lines.join('')}`
 }
 
 function sectionsOfSentinel(view: SentinelView): readonly Section[] {
@@ -161,6 +165,7 @@ function memoryFields({ admin, budget, counts, memory, scripts }: ServerState): 
     used_memory_dataset: usedBytes - emptyDataBytes,
     used_memory_dataset_perc: percentage(usedBytes - emptyDataBytes, usedBytes),
     ...(machineBytes !== undefined && withHuman('total_system_memory', machineBytes)),
+    used_memory_search_indexes: admin.limits.consistent?.data.indexBytes?.(),
     number_of_cached_scripts: scripts.compiled.scriptCount,
     used_memory_vm_functions: scripts.compiled.libraryBytes,
     ...withHuman('maxmemory', maxmemory || budgetBytes),
@@ -245,6 +250,13 @@ function replicationFields({ admin, followed }: ServerState): Fields {
     raft_role: role,
     raft_term: term,
   }
+}
+
+function moduleFields(client: Client): Fields {
+  const lines = modulesOf(client).map(
+    ({ name, version }) => `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
+  )
+  return { module: lines }
 }
 
 function cpuFields({ admin }: ServerState): Fields {

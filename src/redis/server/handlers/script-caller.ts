@@ -60,13 +60,14 @@ export class ScriptCaller implements Caller {
     this.#slot = this.#isSharded && Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
   }
 
-  call(args: readonly string[]): Reply | Steps<Reply> {
+  call(args: readonly string[], version: 2 | 3 = 2): Reply | Steps<Reply> {
     const request = new Request(args)
     const { command } = request
     const refusal =
       this.#slotRefusalOf(request) ?? this.#denialOf(request) ?? problemOf(request, this.#client)
     if (refusal !== undefined) return this.#noted(refusal)
-    if (command.data === undefined) return this.#runOnServer(request)
+    this.#call.scriptVersion = version
+    if (command.data === undefined || command.isSearch) return this.#runOnServer(request)
     if (request.blockMs !== undefined) return this.#runOnData(new Request(withoutBlockOption(args)))
     return command.name === 'FLUSHALL' ? this.#flushAll(request) : this.#runOnData(request)
   }

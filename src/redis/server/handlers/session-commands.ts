@@ -9,6 +9,7 @@ import { clientNameError, isClientName } from './client-command.ts'
 import { functionSubcommands } from './function-commands.ts'
 import { modeOf, roleOf } from './information.ts'
 import { scriptSubcommands } from './script-cache-commands.ts'
+import { listModules } from './search-config.ts'
 import { runSubcommand } from './subcommands.ts'
 import { configureSync } from './sync-command.ts'
 
@@ -63,7 +64,8 @@ export function runSessionCommand(client: Client, request: Request, engine: Engi
   // No slot is ever being imported, so ASKING has nothing to do.
   if (command.name === 'ASKING' && client.sharding !== undefined) return [ok]
   // Tools ask for the list of modules when they connect.
-  if (command.name === 'MODULE' && args.length === 2 && /^list$/i.test(args[1] ?? '')) return [[]]
+  if (command.name === 'MODULE' && args.length === 2 && /^list$/i.test(args[1] ?? ''))
+    return [listModules(client)]
   const refusal = command.server?.refusal
   if (refusal !== undefined) return [{ error: `ERR ${command.name} is refused: ${refusal}` }]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
@@ -128,7 +130,7 @@ function greet(client: Client, version: 2 | 3, name = client.name): Reply {
   const { server, link } = client
   const facts = ['server', 'redis', 'version', server.redisVersion(), 'proto', version, 'id', link.id]
   const role = server.sentinel ? [] : ['role', server.followed() === undefined ? 'master' : 'replica']
-  return { map: [...facts, 'mode', modeOf(server), ...role, 'modules', []] }
+  return { map: [...facts, 'mode', modeOf(server), ...role, 'modules', listModules(client)] }
 }
 
 export function select(client: Client, index: string): Reply {

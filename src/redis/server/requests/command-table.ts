@@ -29,6 +29,8 @@ export interface CommandInfo {
   readonly flags: ReadonlySet<Flag>
   /** Whether this is a command on data or a channel that is cheap as long as it has few arguments and needs no steps. */
   readonly isQuick: boolean
+  /** Whether it uses a search index, so that `runSearchCommand` runs it instead of `data`. */
+  readonly isSearch: boolean
   /** Whether the arguments after the name may be spans. */
   readonly takesSpans: boolean
   /** The implementation on a keyspace. XREAD has one too, which never blocks. */
@@ -75,6 +77,7 @@ function describe(name: string): CommandInfo {
     access: data?.isWrite ? 'write' : data !== undefined || flags.has('readOnly') ? 'read' : 'any',
     flags,
     isQuick: (data !== undefined || server?.kind === 'publish') && (flags.has('quick') || flags.has('fast')),
+    isSearch: data?.group === 'search',
     takesSpans: data?.takesSpans === true,
     data,
     server,

@@ -1,0 +1,118 @@
+import { databaseCount } from '../commands/index.ts'
+import { type Dataset, systemDatabase } from '../dataset/index.ts'
+import type { Refusal } from '../search/index.ts'
+import { Definitions, type StoredIndex } from './definitions.ts'
+import { loadSearch } from './lazy.cjs'
+import { LiveIndex } from './live-index.ts'
+
+interface IndexesOptions {
+  readonly dataset: Dataset
+  /** A number in [0, 1). */
+  readonly random: () => number
+  /** Called when an index gets work for `LiveIndex.step`. */
+  readonly hasWork: () => void
+}
+
+let loaded: ReturnType<typeof loadSearch> | undefined
+
+/** Returns the module `redis/search`. */
+export function search(): ReturnType<typeof loadSearch> {
+  loaded ??= loadSearch()
+  return loaded
+}
+
+/** Libraries recognize a missing index by the words "no such index". */
+export function noSuchIndex(name: string): Refusal {
+  return { error: `ERR ${name.slice(0, 128)}: no such index` }
+}
+
+/** The indexes of one replica. They follow the definitions in its system database, whatever has changed those. */
+export class Indexes {
+  readonly #options: IndexesOptions
+  /** The indexes by their database and name. */
+  readonly #all = new Map<string, LiveIndex>()
+  readonly #definitions: Definitions[] = []
+  /** The checksum of the system database at the last `follow`. */
+  #followedSum: number | undefined = 0
+
+  constructor(options: IndexesOptions) {
+    this.#options = options
+  }
+
+  get count(): number {
+    return this.#all.size
+  }
+
+  get bytes(): number {
+    let bytes = 0
+    for (const index of this.#all.values()) bytes += index.bytes
+    return bytes
+  }
+
+  get backlogCount(): number {
+    return this.#all.values().reduce((sum, { backlogCount }) => sum + backlogCount, 0)
+  }
+
+  /** Whether an index has not yet read all changes, or may still free memory. */
+  get hasWork(): boolean {
+    return this.#all.values().some(({ canStep, engine }) => canStep || engine.needsMaintenance)
+  }
+
+  all(): Iterable<LiveIndex> {
+    return this.#all.values()
+  }
+
+  definitionsOf(database: number): Definitions {
+    this.#definitions[database] ??= new Definitions(this.#options.dataset.keyspace(systemDatabase), database)
+    return this.#definitions[database]
+  }
+
+  /** Returns the index with this name or alias, as the definitions have it now. It may still need its build. */
+  find(database: number, nameOrAlias: string): LiveIndex | Refusal {
+    const stored = this.definitionsOf(database).find(nameOrAlias)
+    return stored === undefined ? noSuchIndex(nameOrAlias) : this.#open(database, stored)
+  }
+
+  /** Opens and closes indexes until they are those of the definitions. It costs little if nothing has changed. */
+  follow(): void {
+    for (const index of this.#all.values()) if (index.isObsolete) this.#close(index)
+    const sum = this.#options.dataset.checksumOf(systemDatabase)
+    if (sum === this.#followedSum) return
+    for (const index of this.#all.values())
+      if (this.definitionsOf(index.database).get(index.stored.name) === undefined) this.#close(index)
+    for (let database = 0; database < databaseCount; database++)
+      for (const name of this.definitionsOf(database).names()) this.find(database, name)
+    this.#followedSum = sum
+  }
+
+  /** Closes all indexes. The next `follow` builds them again. */
+  clear(): void {
+    for (const index of this.#all.values()) this.#close(index)
+  }
+
+  #open(database: number, stored: StoredIndex): LiveIndex | Refusal {
+    const known = this.#all.get(idOf(database, stored))
+    if (known?.stored.text === stored.text && !known.isObsolete) return known
+    if (known !== undefined) this.#close(known)
+    const definition = search().parseDefinition(JSON.parse(stored.text))
+    if ('error' in definition) return definition
+    const { dataset, random, hasWork } = this.#options
+    const engine = search().createIndex(definition, { seed: Math.floor(random() * 2 ** 32) })
+    const index = new LiveIndex({ dataset, database, stored, engine, hasWork })
+    this.#all.set(idOf(database, stored), index)
+    // A script may be undone, and so restore the checksum, after it has opened an index.
+    this.#followedSum = undefined
+    hasWork()
+    return index
+  }
+
+  #close(index: LiveIndex): void {
+    this.#all.delete(idOf(index.database, index.stored))
+    this.#followedSum = undefined
+    index.close()
+  }
+}
+
+function idOf(database: number, { name }: StoredIndex): string {
+  return `${database} ${name}`
+}

@@ -1,0 +1,1 @@
+export function loadSearch(): typeof import('#redis-search')
