@@ -107,6 +107,7 @@ const clusterMarks: readonly Mark[] = [
   { name: 'data member joined', meaning: 'a node joined to hold only Redis data' },
   { name: 'data member removed', meaning: 'a data member was drained and removed, and stopped by itself' },
   { name: 'document changed', meaning: 'a change of a JSON document was acknowledged' },
+  { name: 'query checked', meaning: 'the result of a query of a search index was compared with a scan' },
   { name: 'redis converted', meaning: 'database 0 became consistent with its data, under load' },
   { name: 'redis key evicted', meaning: 'a client found that a key of its cache was evicted' },
   { name: 'access control on', meaning: 'access control was switched on under load' },

@@ -63,6 +63,14 @@ export { checkLinkedRecords } from './check-linked-records.ts'
 export { checkOwners, type Ownership } from './check-owners.ts'
 export { checkReceipts, type OrderedJob, receiptPromises } from './check-receipts.ts'
 export { checkRedis } from './check-redis.ts'
+export {
+  checkShopQuery,
+  type ShopQuery,
+  searchPromises,
+  shopCommandsFor,
+  shopQueries,
+  shopVersionKey,
+} from './check-search.ts'
 export { checkSessions, type NumberedRequest } from './check-session.ts'
 export {
   type AcknowledgedWrite,

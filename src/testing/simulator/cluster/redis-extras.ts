@@ -8,10 +8,11 @@ import { SeededRandom } from '../../../base/util/index.ts'
  * - `freshness`: a client reads at one node after the other, right after a write or around an expiry (fresh-reader.ts).
  * - `renames`: a large key changes its name (rename-user.ts). Not beside `eviction`, which may take it.
  * - `documents`: the parts of a JSON document change (document-user.ts). Likewise not beside `eviction`.
+ * - `search`: clients query indexes whose documents change (search-user.ts). Likewise not beside `eviction`.
  * - `conversion`: the always-writable database becomes consistent (redis-load.ts). All other extras need a consistent database.
  */
 export type RedisExtra =
-  'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'documents' | 'conversion'
+  'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'documents' | 'search' | 'conversion'
 
 /** The options of a run that matter here. */
 interface Run {
@@ -32,6 +33,7 @@ const consistentChances = {
   freshness: 0.5,
   renames: 0.5,
   documents: 0.5,
+  search: 0.4,
 }
 const conversionChance = 0.3
 const calmChance = 0.3

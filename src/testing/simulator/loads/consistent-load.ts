@@ -25,6 +25,7 @@ import type { ExtraSetup } from './extra-load.ts'
 import { FreshReader } from './fresh-reader.ts'
 import { FunctionUser } from './function-user.ts'
 import { RenameUser } from './rename-user.ts'
+import { SearchUser } from './search-user.ts'
 
 export const healedPromises = {
   serves: 'consistent Redis: a healed cluster serves',
@@ -63,6 +64,7 @@ export class ConsistentLoad {
   readonly #fresh: FreshReader | undefined
   readonly #renames: RenameUser | undefined
   readonly #documents: DocumentUser | undefined
+  readonly #search: SearchUser | undefined
   readonly #calls: AtomicCall[] = []
   /** The calls of the readers. They do not count towards a round's limits, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
@@ -99,6 +101,8 @@ export class ConsistentLoad {
       this.#renames = new RenameUser(this.#extraSetup('renames'))
     if (extras.includes('documents') && this.#cache === undefined)
       this.#documents = new DocumentUser(this.#extraSetup('documents'))
+    if (extras.includes('search') && this.#cache === undefined)
+      this.#search = new SearchUser(this.#extraSetup('search'))
   }
 
   get history(): ConsistentHistory {
@@ -115,7 +119,15 @@ export class ConsistentLoad {
 
   start(): void {
     const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
-    const extras = [this.#workers, this.#cache, this.#functions, this.#fresh, this.#renames, this.#documents]
+    const extras = [
+      this.#workers,
+      this.#cache,
+      this.#functions,
+      this.#fresh,
+      this.#renames,
+      this.#documents,
+      this.#search,
+    ]
     const clients = [...this.#clients, ...extras].map((client) => client?.run())
     this.#running = Promise.all([...clients, ...readers, this.#listen()])
   }
@@ -156,7 +168,7 @@ export class ConsistentLoad {
     }
     if (functions !== undefined)
       await until(healedPromises.serves, reader, (session) => functions.callAll(session))
-    for (const user of [this.#renames, this.#documents]) {
+    for (const user of [this.#renames, this.#documents, this.#search]) {
       if (user === undefined) continue
       for (const node of nodes) await until(healedPromises.serves, node, (session) => user.look(session))
       this.violations.push(...user.violations)
