@@ -6,6 +6,8 @@ import { type Abilities, databaseCount, shownName, tooManyDatabases } from './ta
 
 const remedy =
   'start Quorate with --redis-mode consistent, or move the data to a database from 1 to 15 with SWAPDB in Redis'
+/** The module type under which Redis saves the definitions of its search indexes. */
+const searchModuleType = 'scdtype00'
 
 /** The first pass over a file. It finds what the target would refuse before anything is written. */
 export class Survey implements Visitor {
@@ -72,7 +74,11 @@ export class Survey implements Visitor {
         this.#deduplication = item
         break
       case 'module':
-        this.notes.add(`Data of the module ${item.name} outside of keys, such as an index, is left out.`)
+        this.notes.add(
+          item.name === searchModuleType
+            ? 'Search indexes are left out. Create those that FT._LIST names in Redis again with FT.CREATE: they then fill themselves.'
+            : `Data of the module ${item.name} outside of keys is left out.`,
+        )
         break
       case 'auxiliary':
         if (item.name === 'repl-stream-db') this.streamDatabase = Number(item.value)

@@ -21,6 +21,7 @@ export {
   databaseOfImage,
   databaseOfUpdates,
   databasesIn,
+  indexCommandsIn,
   type SavedDatabase,
 } from './saved-database.ts'
 export { type SavedKeys, savedKeysIn } from './saved-keys.ts'

@@ -35,6 +35,8 @@ interface DatabaseOptions extends PlanOptions, SavedSource {
   readonly calls: RedisCalls
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
+  /** The commands that create the saved search indexes, and their aliases. */
+  readonly indexCommands?: readonly Command[]
   readonly target: RedisDatabase
   /** Gets warnings about keys that may come back after a deletion, or be lost with their node. */
   warn(text: string): void
@@ -178,6 +180,7 @@ class DatabaseRestore {
     if (this.#begunMs !== undefined && this.#found.marker?.isClosed)
       return `an earlier run has restored ${databaseName(target)}, so this one writes no key`
     this.#begunMs ??= await persistently(time, () => this.#begin())
+    await persistently(time, () => this.#createIndexes())
     await persistently(
       time,
       () => this.#fill(),
@@ -218,6 +221,16 @@ class DatabaseRestore {
     const marker = await readMarker(markerCalls)
     if (marker?.source === source) return marker.begunMs
     throw new QuorateError('conflict', 'another restore has begun in the database, or it was flushed')
+  }
+
+  /** Creates the saved indexes and aliases that the target lacks. One that it refuses, as Redis Cluster does, gets a warning. */
+  async #createIndexes(): Promise<void> {
+    const { calls, indexCommands = [], warn } = this.#options
+    for (const command of indexCommands) {
+      const [reply] = await calls.send([command])
+      if (reply instanceof Error && !reply.message.includes('already exists'))
+        warn(`the search index or alias ${shownName(command[1] ?? '')} is not restored: ${reply.message}`)
+    }
   }
 
   async #fill(): Promise<void> {

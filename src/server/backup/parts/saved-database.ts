@@ -7,6 +7,7 @@ import {
   type Effect,
   effectsInChunks,
   encodeEffects,
+  indexKeysOf,
   sizeOfEffect,
   targetOf,
 } from '../../../redis/dataset/index.ts'
@@ -135,6 +136,20 @@ export function databaseOfImage(
       yield* valuesIn(dataset.keyspace(physical))
     }
   }
+}
+
+/** Returns the commands that create the search indexes of a database and then their aliases, from the saved system database. */
+export function indexCommandsIn(system: SavedDatabase, database: number): readonly (readonly string[])[] {
+  const keys = indexKeysOf(database)
+  const [indexes, aliases]: [string[][], string[][]] = [[], []]
+  for (const { key, value } of system(0)) {
+    if (value.type !== 'hash' || (key !== keys.indexes && key !== keys.aliases)) continue
+    for (const { field: name, value: text } of value.items) {
+      if (key === keys.indexes) indexes.push(['FT.CREATE', name, ...JSON.parse(text)])
+      else aliases.push(['FT.ALIASADD', name, text])
+    }
+  }
+  return [...indexes, ...aliases]
 }
 
 function* valuesIn(keyspace: Keyspace): Iterable<SavedValue> {

@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { present, QuorateError, utf8Encode } from '../../../base/util/index.ts'
 import { databaseCount } from '../../../redis/commands/index.ts'
+import { systemDatabase } from '../../../redis/dataset/index.ts'
 import { slotCount } from '../../../redis/structures/index.ts'
 import { imagesIn, redisGroupNumber } from '../../redis/index.ts'
 import { decodeModeRecord, modeRecordName } from '../../redis-mode/index.ts'
@@ -20,6 +21,7 @@ import {
   databaseOfImage,
   databaseOfUpdates,
   databasesIn,
+  indexCommandsIn,
   type SavedDatabase,
   surveyDatabase,
 } from '../parts/index.ts'
@@ -34,6 +36,8 @@ interface RedisFiles {
 interface SavedRedis extends SavedPart {
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
+  /** The commands that create the search indexes of the database, and their aliases. */
+  readonly indexCommands: readonly (readonly string[])[]
   readonly source: string
 }
 
@@ -65,8 +69,9 @@ export async function readSavedRedis(
     throw new QuorateError('file-not-found', text)
   }
   const source = `${(isAlwaysWritable ? redis : consistent)?.sha256}-${wanted}`
+  const indexCommands = isAlwaysWritable || wanted === 'cluster' ? [] : savedIndexes(files, wanted, directory)
   // `check` has nothing to do, because everything was just read.
-  return { savedAt, older, database, saved, source, check: async () => undefined }
+  return { savedAt, older, database, saved, indexCommands, source, check: async () => undefined }
 }
 
 /** Returns local Redis files with the increments replayed. `hasUpdates`: also the file of the always-writable database. */
@@ -101,6 +106,12 @@ async function redisFilesOf(
     parts: await saveRedis(replayedRedis(replay), disk, paths),
     paths,
   }
+}
+
+function savedIndexes(files: RedisFiles, database: number, directory: string): SavedRedis['indexCommands'] {
+  mkdirSync(`${directory}/system`)
+  const buckets = { spool: new FileSpool(`${directory}/system`), bytesMax: bucketBytesDefault }
+  return indexCommandsIn(consistentDatabase(files, systemDatabase, buckets), database)
 }
 
 function isConsistent({ redis }: RedisParts): boolean {
