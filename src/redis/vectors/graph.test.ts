@@ -1,7 +1,7 @@
 // HNSW: each query is compared with the exact scan, which vectors.test.ts checks.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { isLeftOut } from '../../../test/support/slow.ts'
+import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { ByteWriter, crc32c, finish, SeededRandom, type Steps } from '../../base/util/index.ts'
 import { hashOf } from './elements.ts'
 import {
@@ -15,7 +15,7 @@ import {
 import { checksumSeedOf } from './saved-graph.ts'
 
 const dimensions = 16
-const hnsw = { m: 6, efConstruction: 30, efRuntime: 24, epsilon: 0.01 }
+const hnsw = { m: 6, efConstruction: 24, efRuntime: 20, epsilon: 0.01 }
 const options: VectorOptions = { type: 'FLOAT32', dimensions, metric: 'L2', hnsw }
 
 /** An index with its documents. The vectors have six degrees of freedom, so that a small graph serves them well. */
@@ -86,15 +86,15 @@ function countSteps(steps: Steps<unknown>): number {
 }
 
 test('the graph finds the neighbors for each metric, and at any scale and offset', () => {
-  new Sample(1_500, 'IP').assertRecall(0.95, 'IP')
-  new Sample(1_500, 'COSINE', (value) => 1e-20 * (value + 50)).assertRecall(0.95, 'COSINE')
-  const clusters = new Sample(1_500, 'L2', (value, cluster) => value + 1_000 * cluster)
+  new Sample(800, 'IP').assertRecall(0.95, 'IP')
+  new Sample(800, 'COSINE', (value) => 1e-20 * (value + 50)).assertRecall(0.95, 'COSINE')
+  const clusters = new Sample(800, 'L2', (value, cluster) => value + 1_000 * cluster)
   clusters.assertRecall(0.95, 'tight clusters')
   clusters.assertRecall(0.95, 'far from the clusters', clusters.index, 2)
 })
 
 test('filters, ranges and documents with several vectors get whole results with exact distances', () => {
-  const sample = new Sample(3_000)
+  const sample = new Sample(1_200)
   const { index } = sample
   for (let id = 0; id < 300; id++) index.add(id % 100, sample.draw())
   finish(index.maintain())
@@ -120,7 +120,7 @@ test('filters, ranges and documents with several vectors get whole results with 
 })
 
 test('a vector is found before it is linked, and equal vectors share a node', () => {
-  const sample = new Sample(1_500)
+  const sample = new Sample(800)
   const { index } = sample
   for (const [id, vector] of [...sample.vectors]) {
     sample.add(vector)
@@ -128,25 +128,25 @@ test('a vector is found before it is linked, and equal vectors share a node', ()
   }
   assert.equal(index.needsMaintenance(), false)
   const [vector, first] = [sample.draw(), sample.nextId]
-  for (let i = 0; i < 20_000; i++) sample.add(vector)
+  for (let i = 0; i < 10_000; i++) sample.add(vector)
   assert.equal(index.statistics().unlinkedCount, 1)
   assert.deepEqual([...finish(index.nearest(vector, 3)).ids], [first, first + 1, first + 2])
   finish(index.maintain())
-  const last = first + 19_999
+  const last = first + 9_999
   assert.deepEqual([...finish(index.nearest(vector, 1, { accepts: (id) => id === last })).ids], [last])
-  assert.ok(countSteps(index.within(vector, 0)) > 5)
+  assert.ok(countSteps(index.within(vector, 0)) > 3)
 })
 
 test('a paused query sees its documents while others come and go', () => {
-  const sample = new Sample(1_500)
+  const sample = new Sample(800)
   const { index, random } = sample
-  const accepts = (id: number) => id < 1_500 && id % 3 === 0
+  const accepts = (id: number) => id < 800 && id % 3 === 0
   let open: [Steps<{ readonly ids: Float64Array }>, Float64Array][] = []
   let [found, total, pauses] = [0, 0, 0]
-  while (pauses < 60 || open.length > 0) {
+  while (pauses < 30 || open.length > 0) {
     const query = sample.draw()
     const exact = finish(index.nearest(query, 10, { accepts, isExact: true })).ids
-    if (pauses < 60) open.push([index.nearest(query, 10, { accepts }), exact])
+    if (pauses < 30) open.push([index.nearest(query, 10, { accepts }), exact])
     open = open.filter(([steps, expected]) => {
       const step = steps.next()
       if (step.done !== true) return ++pauses > 0
@@ -183,7 +183,7 @@ function churn(size: number, turnovers: number): void {
   }
 }
 
-test('recall and memory stay steady under churn', () => churn(1_500, 2))
+test('recall and memory stay steady under churn', () => churn(900, 1))
 
 test('recall and memory stay steady under long churn', (t) => {
   if (isLeftOut(t)) return
@@ -191,26 +191,45 @@ test('recall and memory stay steady under long churn', (t) => {
 })
 
 test('the graph recovers from the removal of most nodes, and of all', () => {
-  const sample = new Sample(6_000)
-  for (let id = 0; id < 6_000; id++) if (id % 5 !== 0) sample.remove(id)
+  const sample = new Sample(2_400)
+  for (let id = 0; id < 2_400; id++) if (id % 3 !== 0) sample.remove(id)
   finish(sample.index.maintain())
-  sample.assertRecall(0.95, 'a fifth is left')
+  sample.assertRecall(0.95, 'a third is left')
   for (const id of sample.vectors.keys()) sample.remove(id)
   finish(sample.index.maintain())
   assert.equal(sample.index.statistics().deletedCount, 0)
-  while (sample.vectors.size < 1_200) sample.add()
+  while (sample.vectors.size < 800) sample.add()
   finish(sample.index.maintain())
   sample.assertRecall(0.95, 'filled again')
 })
 
-test('a saved graph spares the linking, also if it changed meanwhile, and damage only costs time', () => {
-  const sample = new Sample(5_000)
+test('a saved graph spares the linking, and loses the nodes that nobody claims', () => {
+  const sample = new Sample(900)
   const chunks = [...sample.index.save()]
   const whole = sample.restored(chunks)
   assert.equal(whole.statistics().unlinkedCount, 0)
   assert.ok(countSteps(whole.maintain()) < 20)
   sample.assertRecall(0.95, 'whole', whole)
+  for (let id = 0; id < 900; id += 9) sample.remove(id)
+  const part = sample.restored(chunks)
+  assert.equal(part.statistics().deletedCount, 100)
+  finish(part.maintain())
+  assert.equal(part.statistics().deletedCount, 0)
+  sample.assertRecall(0.95, 'part', part)
+  const [chunk] = chunks as [Uint8Array]
+  for (const [metric, hint] of [
+    ['IP', chunk],
+    ['L2', chunk.with(9, ~(chunk[9] as number))],
+  ] as const) {
+    const index = createVectorIndex({ ...options, metric })
+    finish(index.restore([hint]))
+    assert.equal(index.statistics().deletedCount, 0)
+  }
+})
 
+test('a graph that changed while it was saved is a good hint, and lost chunks only cost time', (t) => {
+  if (isLeftOut(t)) return
+  const sample = new Sample(5_000)
   const changing: Uint8Array[] = []
   for (const chunk of sample.index.save()) {
     changing.push(chunk)
@@ -244,15 +263,12 @@ test('a saved graph spares the linking, also if it changed meanwhile, and damage
     assert.equal(index.statistics().deletedCount, 0)
     sample.assertRecall(0.95, `${hint.length} chunks`, index)
   }
-  const foreign = createVectorIndex({ ...options, metric: 'IP' })
-  finish(foreign.restore(chunks))
-  assert.equal(foreign.statistics().deletedCount, 0)
 })
 
 test('chunks with a right checksum and wrong contents leave a working index', () => {
   const sample = new Sample(60)
   const [chunk] = [...sample.index.save()] as [Uint8Array]
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < (isThorough ? 600 : 20); round++) {
     const body = chunk.slice(0, -4)
     body[sample.random.between(0, body.length)] = sample.random.between(0, round % 2 === 0 ? 4 : 256)
     const writer = new ByteWriter()

@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/index.ts'
 import { IntegerMap } from './integer-map.ts'
 import { none } from './nodes.ts'
-import { NumberRows, Rows } from './rows.ts'
+import { Rows } from './rows.ts'
 
 export const levelMax = 24
 /** A leaving node keeps its links, so that searches pass through it, but no new link leads to it. */
@@ -9,6 +9,7 @@ export const [outside, linked, leaving] = [0, 1, 2] as const
 /** `saveAt` is the number of the first save that includes the node. `retriedAt` is 1 if it was relinked and nothing led to it. */
 const [stateAt, levelAt, inDegreeAt, saveAt, retriedAt] = [0, 1, 2, 3, 4] as const
 const factCount = 5
+const never = 2 ** 31 - 1
 
 /** The links of an HNSW graph. A list of links is a count, followed by room for `capacityAt` nodes. */
 export class Graph {
@@ -24,7 +25,7 @@ export class Graph {
   readonly #base: Rows<Int32Array>
   /** The lists of the levels above 0, one after the other. */
   readonly #upper = new IntegerMap<Int32Array>()
-  readonly #facts = new NumberRows(factCount)
+  readonly #facts = new Rows(factCount, (length) => new Int32Array(length))
   #saveCount = 0
 
   constructor(m: number) {
@@ -34,13 +35,11 @@ export class Graph {
 
   /** Returns the mean size of a node. One node in `m - 1` has a list above level 0. */
   bytesPerNode(): number {
-    return 4 * this.#base.width + 8 * factCount + Math.ceil(this.#upperListBytes() / (this.m - 1))
+    return 4 * this.#base.width + 4 * factCount + Math.ceil(this.#upperListBytes() / (this.m - 1))
   }
 
   allocatedBytes(): number {
-    return (
-      this.#base.allocatedBytes + this.#facts.rows.allocatedBytes + this.#upper.size * this.#upperListBytes()
-    )
+    return this.#base.allocatedBytes + this.#facts.allocatedBytes + this.#upper.size * this.#upperListBytes()
   }
 
   capacityAt(level: number): number {
@@ -50,26 +49,26 @@ export class Graph {
   /** Prepares the rows of a new node, which is outside the graph. */
   reserve(node: number): void {
     this.#base.ensure(node)
-    this.#facts.rows.ensure(node)
+    this.#facts.ensure(node)
   }
 
   /** Puts a node without links into the graph. Saves skip it until `complete`. */
   enter(node: number, level: number): void {
     assert(this.stateOf(node) === outside, 'a node enters the graph once')
     this.size++
-    this.#facts.set(node, stateAt, linked)
-    this.#facts.set(node, saveAt, Infinity)
-    this.#facts.set(node, retriedAt, 0)
+    this.#setFact(node, stateAt, linked)
+    this.#setFact(node, saveAt, never)
+    this.#setFact(node, retriedAt, 0)
     this.setLevel(node, level)
   }
 
   complete(node: number, hash: number): void {
-    this.#facts.set(node, saveAt, this.#saveCount + 1)
+    this.#setFact(node, saveAt, this.#saveCount + 1)
     this.fingerprint = (Math.imul(this.fingerprint, 31) + (hash >>> 0)) >>> 0
   }
 
   markLeaving(node: number): void {
-    this.#facts.set(node, stateAt, leaving)
+    this.#setFact(node, stateAt, leaving)
   }
 
   exit(node: number): void {
@@ -78,27 +77,27 @@ export class Graph {
       'nothing leads to a node that leaves the graph',
     )
     this.size--
-    this.#facts.set(node, stateAt, outside)
+    this.#setFact(node, stateAt, outside)
     this.setLevel(node, 0)
   }
 
   /** Returns a test for the nodes that are complete now. A later node would be saved without the links that lead to it. */
   beginSave(): (node: number) => boolean {
     const number = ++this.#saveCount
-    return (node) => this.stateOf(node) !== outside && this.#facts.get(node, saveAt) <= number
+    return (node) => this.stateOf(node) !== outside && this.#fact(node, saveAt) <= number
   }
 
   stateOf(node: number): number {
-    return this.#facts.get(node, stateAt)
+    return this.#fact(node, stateAt)
   }
 
   levelOf(node: number): number {
-    return this.#facts.get(node, levelAt)
+    return this.#fact(node, levelAt)
   }
 
   /** Sets the top level of a node, and empties its lists above level 0. */
   setLevel(node: number, level: number): void {
-    this.#facts.set(node, levelAt, level)
+    this.#setFact(node, levelAt, level)
     if (level === 0) this.#upper.delete(node)
     else this.#upper.set(node, new Int32Array(level * (1 + this.m)))
   }
@@ -110,13 +109,13 @@ export class Graph {
 
   /** Returns the number of links on level 0 that lead to the node. */
   inDegreeOf(node: number): number {
-    return this.#facts.get(node, inDegreeAt)
+    return this.#fact(node, inDegreeAt)
   }
 
   /** Whether no link leads to the node. It is true once, until the node has had a link again. */
   takeOrphan(node: number): boolean {
-    if (this.inDegreeOf(node) > 0 || this.#facts.get(node, retriedAt) === 1) return false
-    this.#facts.set(node, retriedAt, 1)
+    if (this.inDegreeOf(node) > 0 || this.#fact(node, retriedAt) === 1) return false
+    this.#setFact(node, retriedAt, 1)
     return true
   }
 
@@ -140,7 +139,7 @@ export class Graph {
 
   setLinks(node: number, level: number, links: readonly number[]): void {
     for (const old of level === 0 ? this.linksOf(node, 0) : [])
-      this.#facts.set(old, inDegreeAt, this.inDegreeOf(old) - 1)
+      this.#setFact(old, inDegreeAt, this.inDegreeOf(old) - 1)
     const array = this.arrayOf(node, level) as Int32Array
     array[this.startOf(node, level)] = 0
     for (const link of links) this.addLink(node, level, link)
@@ -154,8 +153,16 @@ export class Graph {
     array[start] = count
     array[start + count] = link
     if (level > 0) return
-    this.#facts.set(link, inDegreeAt, this.inDegreeOf(link) + 1)
-    this.#facts.set(link, retriedAt, 0)
+    this.#setFact(link, inDegreeAt, this.inDegreeOf(link) + 1)
+    this.#setFact(link, retriedAt, 0)
+  }
+
+  #fact(node: number, column: number): number {
+    return this.#facts.pageOf(node)[this.#facts.startOf(node) + column] as number
+  }
+
+  #setFact(node: number, column: number, value: number): void {
+    this.#facts.pageOf(node)[this.#facts.startOf(node) + column] = value
   }
 
   #upperListBytes(): number {

@@ -49,14 +49,22 @@ class Visited {
       this.#list = enlarged(this.#list, 2 * (this.count + batchLengthMax))
   }
 
-  /** Returns 1 if the node is new, or else 0. It has no branch, because the CPU could not predict one. */
-  add(node: number): number {
-    const word = this.#bits[node >> 5] as number
-    const added = (~word >>> node) & 1
-    this.#bits[node >> 5] = word | (1 << node)
-    this.#list[this.count] = node
-    this.count += added
-    return added
+  /** Adds the nodes at the positions [first, end), and copies the new ones to `added`. Returns their number. */
+  addAll(nodes: Int32Array, first: number, end: number, added: Int32Array): number {
+    const bits = this.#bits
+    const list = this.#list
+    const countBefore = this.count
+    let count = 0
+    for (let i = first; i < end; i++) {
+      const node = nodes[i] as number
+      const word = bits[node >> 5] as number
+      bits[node >> 5] = word | (1 << node)
+      added[count] = list[countBefore + count] = node
+      // The CPU could not predict a branch here.
+      count += (~word >>> node) & 1
+    }
+    this.count += count
+    return count
   }
 
   clear(): void {
@@ -116,7 +124,7 @@ export function* traverse(
   const nodes: number[] = []
   const distances: number[] = []
   for (; kept.size > 0 && !isGivenUp; kept.pop()) {
-    nodes.push(kept.topValue())
+    nodes.push(kept.topValue() | 0)
     distances.push(kept.topKey())
     parts.space.spend(workPerResult)
     if (parts.space.endsStep()) yield
@@ -156,9 +164,8 @@ class Traversal {
   begin(start: number): void {
     const { visited, batch } = this.#scratch
     visited.reserve(this.#parts.nodes.end)
-    visited.add(start)
     batch[0] = start
-    this.#consider(1)
+    this.#consider(visited.addAll(batch, 0, 1, batch))
   }
 
   /** Follows links for one step. Returns whether the traversal is over. */
@@ -185,14 +192,15 @@ class Traversal {
     const linkCount = array[start] ?? 0
     space.spend(linkCount * workPerLink)
     visited.reserve(nodes.end)
-    let count = 0
-    for (let i = 1; i <= linkCount; i++) {
-      const link = array[start + i] as number
-      if (graph.hasGhosts && !nodes.hasVector(link)) continue
-      batch[count] = link
-      count += visited.add(link)
-    }
-    return count
+    const count = visited.addAll(array, start + 1, start + 1 + linkCount, batch)
+    return graph.hasGhosts ? this.#dropGhosts(count) : count
+  }
+
+  #dropGhosts(count: number): number {
+    const { batch } = this.#scratch
+    const others = batch.subarray(0, count).filter((node) => this.#parts.nodes.hasVector(node))
+    batch.set(others)
+    return others.length
   }
 
   /** Measures the batch, and puts the nodes that are near enough into the heaps. */

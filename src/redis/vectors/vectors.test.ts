@@ -1,7 +1,9 @@
 // Exact results: each query is compared with a plain computation over all vectors.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { finish, latin1FromBytes, SeededRandom } from '../../base/util/index.ts'
+import { Codes } from './codes.ts'
 import { allocateElements } from './elements.ts'
 import { IdList } from './id-list.ts'
 import {
@@ -9,6 +11,7 @@ import {
   type ElementType,
   elementTypes,
   hnswDefaults,
+  type Metric,
   metrics,
   problemWithOptions,
   problemWithQuery,
@@ -35,9 +38,9 @@ function plainDistance(metric: string, one: readonly number[], other: readonly n
 test('a FLAT index equals a plain scan for each type and metric, with ties, zero vectors and documents of two vectors', () => {
   const random = new SeededRandom(1)
   for (const [n, type] of elementTypes.entries()) {
-    for (const metric of metrics) {
-      // The larger indexes have codes. Each type holds these integers exactly.
-      const dimensions = [33, 17, 25, 27, 19, 3][(n + metrics.indexOf(metric)) % 6] as number
+    for (const metric of isThorough ? metrics : [metrics[n % 3] as Metric]) {
+      // All but the last of these sizes get codes. Each type holds these integers exactly.
+      const dimensions = [33, 17, 25, 27, 19, 3][n] as number
       const draw = () =>
         Array.from({ length: dimensions }, () => random.between(type === 'UINT8' ? 0 : -9, 10))
       const rows = Array.from({ length: 1_200 }, (_, i) => (i % 300 === 7 ? draw().fill(0) : draw()))
@@ -157,7 +160,8 @@ test('the largest vectors do not overflow the kernels', () => {
   )
 })
 
-test('more small indexes work than a process can have WebAssembly memories', () => {
+test('more small indexes work than a process can have WebAssembly memories', (t) => {
+  if (isLeftOut(t)) return
   const vector = vectorOf(Array<number>(16).fill(1))
   const indexes = Array.from({ length: 17_000 }, () =>
     createVectorIndex({ type: 'FLOAT32', dimensions: 16, metric: 'L2' }),
@@ -165,6 +169,29 @@ test('more small indexes work than a process can have WebAssembly memories', () 
   for (const [id, index] of indexes.entries()) index.add(id, vector)
   assert.ok(indexes.every((index) => index.statistics().allocatedBytes < 1_000))
   assert.deepEqual([...(finish(indexes.at(-1)?.nearest(vector, 1))?.ids ?? [])], [16_999])
+})
+
+test('an index stays exact when its WebAssembly memory cannot grow', (t) => {
+  const { Memory } = Reflect.get(globalThis, 'WebAssembly') as { Memory: { prototype: { grow(): number } } }
+  const grow = t.mock.method(Memory.prototype, 'grow', () => {
+    throw new RangeError('no memory')
+  })
+  const index = createVectorIndex({ type: 'FLOAT32', dimensions: 16, metric: 'L2' })
+  const at = (place: number) => vectorOf(Array<number>(16).fill(place))
+  for (let id = 0; id < 1_100; id++) index.add(id, at(id))
+  assert.equal(grow.mock.callCount(), 1)
+  for (const id of [5, 1_090])
+    assert.deepEqual([...finish(index.nearest(at(id), 3)).ids], [id, id - 1, id + 1])
+})
+
+test('codes work up to the end of 4 GiB, and later nodes have no estimate', (t) => {
+  if (isLeftOut(t)) return
+  const codes = new Codes('L2', new Float64Array(384))
+  const nodes = Int32Array.of(0, codes.nodeEnd - 1, codes.nodeEnd)
+  for (const [i, node] of nodes.entries()) codes.encode(node, new Float64Array(384).fill(127 * (i + 1)))
+  const distances = new Float64Array(3)
+  codes.estimate(0, nodes, 3, distances)
+  assert.deepEqual([...distances], [NaN, 384 * 127 ** 2, NaN])
 })
 
 test('a list of ids stays sorted across its chunks', () => {
