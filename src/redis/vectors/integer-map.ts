@@ -1,5 +1,5 @@
 const shardCount = 251
-const unshardedSizeMax = 8_192
+const unshardedSizeMax = 2_048
 
 /** A map with integer keys. A large `Map` pauses for tens of milliseconds when it grows, so this one divides into shards. */
 export class IntegerMap<Value> {

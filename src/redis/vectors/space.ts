@@ -9,12 +9,21 @@ import { NumberRows, Rows } from './rows.ts'
 const codedDimensionsMin = 16
 /** An index gets codes when its vectors have this many elements, or when it has this many vectors. */
 const codedElementsMin = 128 * 1024
-const codedVectorsMin = 1_024
+const codedVectorsMin = 512
+const encodedElementsPerCall = 4_096
 /** Work is counted in rough nanoseconds. */
 const workPerStep = 1_000_000
 
 /** Distances are measured from a node or from a query. */
 export type Origin = number | Vector
+
+/** The state of an index whose codes are not complete yet. `center` is the mean of the first `centerCount` vectors. */
+interface Preparation {
+  readonly uncoded: Set<number>
+  readonly center: Float64Array
+  centerCount: number
+  codes?: Codes
+}
 
 /** All indexes share the exact kernels. `operandOwner` tells whose origin their left operand holds, and keeps no index alive. */
 const kernels = createExactKernels()
@@ -35,8 +44,7 @@ export class Space {
   #operandSquare = 0
   #codes: Codes | undefined
   #codedQuery: Vector | undefined
-  /** The nodes with a vector, while the index is too small for codes. */
-  #uncoded: Set<number> | undefined
+  #preparation: Preparation | undefined
   #work = 0
   readonly #exactWork: number
   readonly #estimateWork: number
@@ -46,7 +54,8 @@ export class Space {
     this.#options = options
     this.#vectors = new Rows(dimensions, (length) => allocateElements(type, length))
     this.#kernel = type === 'FLOAT64' ? kernels.doubles : kernels.floats
-    this.#uncoded = dimensions >= codedDimensionsMin ? new Set() : undefined
+    if (dimensions >= codedDimensionsMin)
+      this.#preparation = { uncoded: new Set(), center: new Float64Array(dimensions), centerCount: 0 }
     this.#exactWork = 150 + (type === 'FLOAT32' || type === 'FLOAT64' ? 1 : 3) * dimensions
     this.#estimateWork = 80 + (dimensions >> 2)
   }
@@ -94,8 +103,7 @@ export class Space {
       this.#squares.set(node, 0, this.#operandSquare)
     }
     this.#codes?.encode(node, this.#valuesOf(node))
-    const count = this.#uncoded?.add(node).size ?? 0
-    if (count >= codedVectorsMin || count * this.#options.dimensions >= codedElementsMin) this.#createCodes()
+    if (this.#preparation !== undefined) this.#prepareCodes(this.#preparation, node)
   }
 
   holds(node: number, { elements }: Vector): boolean {
@@ -165,23 +173,35 @@ export class Space {
     return codes
   }
 
-  /** Encodes all vectors around their mean. An index that gets no memory for that goes on with exact distances. */
-  #createCodes(): void {
-    const nodes = [...(this.#uncoded ?? [])]
-    this.#uncoded = undefined
-    const center = new Float64Array(this.#options.dimensions)
-    for (const node of nodes) {
-      this.#valuesOf(node)
-      if (Number.isNaN(values[0])) continue
-      for (let i = 0; i < center.length; i++)
-        center[i] = (center[i] as number) + (values[i] as number) / nodes.length
+  /**
+   * Does one vector's share of the way to codes. The first vectors give the center. Then each call encodes several of them, until
+   * all have a code. An index that gets no memory for codes goes on with exact distances.
+   */
+  #prepareCodes(preparation: Preparation, node: number): void {
+    const { metric, dimensions } = this.#options
+    const { uncoded, center } = preparation
+    uncoded.add(node)
+    if (preparation.codes === undefined) {
+      if (Number.isNaN(this.#valuesOf(node)[0])) return
+      const weight = 1 / ++preparation.centerCount
+      for (let i = 0; i < dimensions; i++)
+        center[i] = (1 - weight) * (center[i] as number) + weight * (values[i] as number)
+      if (uncoded.size < codedVectorsMin && uncoded.size * dimensions < codedElementsMin) return
+      try {
+        preparation.codes = new Codes(metric, center)
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error
+        this.#preparation = undefined
+        return
+      }
     }
-    try {
-      this.#codes = new Codes(this.#options.metric, center)
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error
+    for (const next of uncoded.values().take(1 + Math.ceil(encodedElementsPerCall / dimensions))) {
+      preparation.codes.encode(next, this.#valuesOf(next))
+      uncoded.delete(next)
     }
-    for (const node of nodes) this.#codes?.encode(node, this.#valuesOf(node))
+    if (uncoded.size > 0) return
+    this.#codes = preparation.codes
+    this.#preparation = undefined
   }
 
   /** Returns the values to encode, in a shared array. For COSINE they are normalized, or NaN if they have no usable length. */

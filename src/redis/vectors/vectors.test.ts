@@ -93,10 +93,10 @@ test('the bounds of the codes rule out no neighbor, whatever the magnitudes are'
           'FLOAT64',
         )
       const index = createVectorIndex({ type: 'FLOAT64', dimensions: 16, metric })
-      for (let id = 0; id < 1_100; id++) index.add(id, draw())
+      for (let id = 0; id < 600; id++) index.add(id, draw())
       for (const query of [draw(), draw(), draw()]) {
         const all = finish(index.within(query, Infinity))
-        assert.equal(all.distances.filter(Number.isFinite).length, 1_100)
+        assert.equal(all.distances.filter(Number.isFinite).length, 600)
         assert.deepEqual(finish(index.nearest(query, 20)).ids, all.ids.slice(0, 20), `${metric} ${scale}`)
       }
     }
