@@ -1,15 +1,12 @@
 // Finds the terms of a segment that a pattern or a fuzzy word stands for.
 import { latin1FromBytes, type Steps } from '../../base/util/index.ts'
-import { beyondLimit, type Work } from './limits.ts'
+import { beyondLimit, limits, type Work } from './limits.ts'
 import { anyBytes, anyCharacter, type Pattern, type Wording } from './query.ts'
 import type { Segment } from './segment.ts'
 import { firstWord } from './terms.ts'
 
 /** Tests the bytes from `first` up to `end`. */
 type Test = (bytes: Uint8Array, first: number, end: number) => boolean
-
-/** A pattern that backtracks this often within one term would block the node. */
-const comparisonCountMax = 4_000_000
 
 /**
  * Calls `found` for each matching term that begins with `namespace`, which is empty for words. The wording applies to the rest of
@@ -63,7 +60,8 @@ function patternTest(pattern: Pattern, work: Work): Test {
     let starAt = 0
     let count = 0
     for (; at < end; count++) {
-      if (count > comparisonCountMax) throw beyondLimit('The match of a pattern', comparisonCountMax, 'steps')
+      if (count > limits.comparisonCount)
+        throw beyondLimit('The match of a pattern', limits.comparisonCount, 'steps')
       const wanted = place < pattern.length ? pattern[place] : undefined
       if (wanted === anyBytes) {
         starPlace = ++place

@@ -32,6 +32,8 @@ export const limits = {
   fuzzyBytes: 128,
   /** How often the words of a phrase can occur in one document. */
   phrasePositionCount: 100_000,
+  /** The steps to match a pattern with one term, or a phrase with one document. No pause can come between them. */
+  comparisonCount: 4_000_000,
   /** The values of FT.TAGVALS. */
   tagValueCount: 250_000,
   /** The offset plus the count of LIMIT. */

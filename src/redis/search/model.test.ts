@@ -218,13 +218,13 @@ function* check(random: SeededRandom, keys: IndexedKeys, view: View, rows: reado
       one.score,
       matches.find(({ key }) => key === one.key),
     )
-  const valueOf = (row: Row): string | number | undefined => {
+  const sortValueOf = (row: Row): string | number | undefined => {
     if (sorted === undefined) return score(row, rows)
     return sorted === 'number' ? row.number : fieldsOf(row)[sorted]
   }
   const sign = isDescending || sorted === undefined ? -1 : 1
   const expected = matches
-    .map((row, at) => ({ row, at, value: valueOf(row) }))
+    .map((row, at) => ({ row, at, value: sortValueOf(row) }))
     .sort((one, other) => {
       if (one.value === other.value) return sign * (one.at - other.at)
       if (one.value === undefined || other.value === undefined) return one.value === undefined ? 1 : -1

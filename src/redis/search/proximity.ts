@@ -165,6 +165,7 @@ export function* keepNear(
 
 /** Whether one position of each list ascends in the order of the lists, with at most `slop` others between them. */
 function hasChain({ count, offsets, heads }: PositionLists, slop: number): boolean {
+  checkComparisons(count * (offsets[1] as number))
   for (let at = 0; at < (offsets[1] as number); at++) {
     const start = positions[at] as number
     let last = start
@@ -184,7 +185,10 @@ function hasChain({ count, offsets, heads }: PositionLists, slop: number): boole
 }
 
 /** Like `hasChain`, in any order. It moves a window by leaving its first position. */
-function hasWindow({ count, offsets, heads }: PositionLists, slop: number): boolean {
+function hasWindow(lists: PositionLists, slop: number): boolean {
+  const { count, offsets, heads } = lists
+  checkComparisons(count * (offsets[count] as number))
+  for (let list = 1; list < count; list++) if (!separate(lists, list, list + 1)) return false
   for (;;) {
     let [firstList, least, most] = [0, Number.POSITIVE_INFINITY, 0]
     for (let list = 0; list < count; list++) {
@@ -195,8 +199,32 @@ function hasWindow({ count, offsets, heads }: PositionLists, slop: number): bool
     }
     if (most - least - (count - 1) <= slop) return true
     heads[firstList] = (heads[firstList] as number) + 1
-    if (heads[firstList] === offsets[firstList + 1]) return false
+    if (heads[firstList] === offsets[firstList + 1] || !separate(lists, firstList, count)) return false
   }
+}
+
+/**
+ * Moves heads until that of `list` shares its position with none of the first `count` lists, because one word of a document
+ * cannot stand for two of the query. Returns false if a list runs out.
+ */
+function separate({ offsets, heads }: PositionLists, list: number, count: number): boolean {
+  const nextOf = (list: number): number => {
+    const next = (heads[list] as number) + 1
+    return next === offsets[list + 1] ? Number.POSITIVE_INFINITY : (positions[next] as number)
+  }
+  for (let moved = list, other = 0; other < count; other++) {
+    if (other === moved || positions[heads[other] as number] !== positions[heads[moved] as number]) continue
+    if (nextOf(other) < nextOf(moved)) moved = other
+    if (nextOf(moved) === Number.POSITIVE_INFINITY) return false
+    heads[moved] = (heads[moved] as number) + 1
+    other = -1
+  }
+  return true
+}
+
+function checkComparisons(count: number): void {
+  if (count > limits.comparisonCount)
+    throw beyondLimit('The match of a phrase', limits.comparisonCount, 'steps')
 }
 
 /** Divides each score by the distance of the query's clauses: the root of the summed squares of the gaps between neighbours. */

@@ -1,7 +1,7 @@
 // The query and the options that FT.SEARCH and FT.AGGREGATE share.
 import type { Steps } from '../../base/util/index.ts'
-import type { Reader } from './contract.ts'
 import { type Arguments, badArgument, parseNumber, shown } from './arguments.ts'
+import type { Reader } from './contract.ts'
 import type { Definition } from './definition.ts'
 import { circleOf, rangeOf } from './field-clauses.ts'
 import { type Language, languageNamed } from './languages.ts'
