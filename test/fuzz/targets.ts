@@ -1,3 +1,4 @@
+import { aggregateTargets } from './aggregate-targets.ts'
 import { backupStoreTargets } from './backup-store-targets.ts'
 import { backupTargets } from './backup-targets.ts'
 import { diskTargets } from './disk-targets.ts'
@@ -39,5 +40,6 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...redisRaftTargets(),
     ...jsonTargets(),
     ...searchTargets(),
+    ...aggregateTargets(),
   ]
 }

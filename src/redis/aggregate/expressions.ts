@@ -49,7 +49,7 @@ export function compileExpression(text: string, bindings: Bindings): Evaluate {
 }
 
 export function checkExpressionSize(bytes: number): void {
-  if (bytes > expressionBytesMax) throw refused('The expressions of a command can have at most 128 KiB')
+  if (bytes > expressionBytesMax) throw refused('The expressions of a command can have at most 64 KiB')
 }
 
 /** Compiles an expression on its own. Any property is valid in it, and it has no parameters. */

@@ -7,7 +7,7 @@ export const stepCountMax = 256
 export const argumentCountMax = 8_192
 export const nameBytesMax = 4_096
 /** The most bytes of all expressions of a pipeline. They are compiled without a pause. */
-export const expressionBytesMax: number = 128 * 1024
+export const expressionBytesMax: number = 64 * 1024
 /** The most levels of parentheses, calls, prefix operators and powers. A chain such as `a || b || c` is one level. */
 export const depthMax = 128
 /** The most bytes of a string that a function makes. */

@@ -14,12 +14,15 @@ export type Compare<Item> = (one: Item, other: Item) => number
 const rowBytes = 80
 /** `TopRows` keeps at least this many rows beyond its limit before it sorts them. */
 const surplusMin = 16
+/** A sort first orders blocks that fit the processor's cache. A power of four leaves each block in its own array. */
+const blockSize = 1_024
 
 /** Returns the order of rows by their keys. A row that lacks a key comes last in both directions. */
 export function orderBy(keys: readonly SortSlot[], budget: Budget): Compare<Values> {
   return (one, other) => {
-    for (const { slot, isDescending } of keys) {
-      budget.pace(1)
+    budget.pace(keys.length)
+    for (let at = 0; at < keys.length; at++) {
+      const { slot, isDescending } = keys[at] as SortSlot
       const left = one[slot]
       const right = other[slot]
       if (left === undefined || right === undefined) {
@@ -35,23 +38,33 @@ export function orderBy(keys: readonly SortSlot[], budget: Budget): Compare<Valu
 
 /** Returns the items in order, by a merge sort that overwrites `items`. */
 export function* sort<Item>(items: Item[], compare: Compare<Item>, budget: Budget): Steps<Item[]> {
-  const count = items.length
-  let [from, to] = [items, [] as Item[]]
-  for (let width = 1; width < count; width *= 2) {
-    for (let start = 0; start < count; start += 2 * width) {
-      const middle = Math.min(start + width, count)
-      const end = Math.min(middle + width, count)
-      for (let at = start, left = start, right = middle; at < end; at++) {
-        const isLeft =
-          right === end || (left < middle && compare(from[left] as Item, from[right] as Item) <= 0)
-        to[at] = from[isLeft ? left++ : right++] as Item
-        budget.pace(0.5)
-        if (budget.takePause()) yield
+  const spare: Item[] = []
+
+  /** Merges the sorted runs of `width` items in [first, last) until they have `widthEnd`. Returns the array that has them. */
+  function* merge(first: number, last: number, width: number, widthEnd: number): Steps<Item[]> {
+    let [from, to] = [items, spare]
+    for (let size = width; size < widthEnd; size *= 2) {
+      for (let start = first; start < last; start += 2 * size) {
+        const middle = Math.min(start + size, last)
+        const end = Math.min(middle + size, last)
+        for (let at = start, left = start, right = middle; at < end; at++) {
+          const isLeft =
+            right === end || (left < middle && compare(from[left] as Item, from[right] as Item) <= 0)
+          to[at] = from[isLeft ? left++ : right++] as Item
+          budget.pace(0.5)
+          if (budget.takePause()) yield
+        }
       }
+      ;[from, to] = [to, from]
     }
-    ;[from, to] = [to, from]
+    return from
   }
-  return from
+
+  const count = items.length
+  if (count <= blockSize) return yield* merge(0, count, 1, count)
+  for (let first = 0; first < count; first += blockSize)
+    yield* merge(first, Math.min(first + blockSize, count), 1, blockSize)
+  return yield* merge(0, count, blockSize, count)
 }
 
 /** Keeps the first `countMax` rows of an order. It holds at most about twice as many. */

@@ -88,7 +88,7 @@ export function sizeOf(value: Value | undefined): number {
   if (typeof value === 'number') return slotBytes + headerBytes
   if (value === undefined || value === null) return slotBytes
   const items = itemsOf(value)
-  return listSizes.get(items) ?? sizeOfRow(items)
+  return listSizes.get(items) ?? remember(items, sizeOfRow(items))
 }
 
 export function sizeOfRow(values: readonly (Value | undefined)[]): number {
@@ -106,5 +106,10 @@ export function* measureList(items: readonly Value[], budget: Budget): Steps<voi
     budget.pace(1 + Math.min(itemSize, cachedBytesMin) / bytesPerUnit)
     if (budget.takePause()) yield
   }
+  remember(items, size)
+}
+
+function remember(items: readonly Value[], size: number): number {
   if (size >= cachedBytesMin) listSizes.set(items, size)
+  return size
 }
