@@ -95,17 +95,23 @@ class Plan<Doc> implements Pipeline<Doc> {
     if (step.kind === 'sort' || step.kind === 'limit') this.#countTotalHere()
     switch (step.kind) {
       case 'load':
-        return this.#scope.load(step.loads)
+        this.#scope.load(step.loads)
+        break
       case 'apply':
-        return this.#addApply(step)
+        this.#addApply(step)
+        break
       case 'filter':
-        return this.#addFilter(step)
+        this.#addFilter(step)
+        break
       case 'limit':
-        return this.#addLimit(step)
+        this.#addLimit(step)
+        break
       case 'sort':
-        return this.#addSort(step, rowsNeededBy(laterSteps))
+        this.#addSort(step, rowsNeededBy(laterSteps))
+        break
       case 'group':
-        return this.#addGroup(step)
+        this.#addGroup(step)
+        break
       default:
         unreachable(step, 'a step has a known kind')
     }
