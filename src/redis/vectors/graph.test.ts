@@ -119,6 +119,18 @@ test('filters, ranges and documents with several vectors get whole results with 
   assert.ok(found >= 0.98 * expected && found <= expected, `${found} of ${expected}`)
 })
 
+test('a document has the distance of its nearest vector, even if a poor graph hides that one', () => {
+  const sample = new Sample(0)
+  const index = createVectorIndex({ ...options, hnsw: { ...hnsw, m: 2, efConstruction: 2, efRuntime: 1 } })
+  for (let i = 0; i < 400; i++) index.add(i % 20, sample.draw())
+  finish(index.maintain())
+  for (let i = 0; i < 20; i++) {
+    const query = sample.draw()
+    const near = finish(index.nearest(query, 4))
+    assert.deepEqual(near, finish(index.nearest(query, 4, { candidates: near.ids })))
+  }
+})
+
 test('a vector is found before it is linked, and equal vectors share a node', () => {
   const sample = new Sample(800)
   const { index } = sample
@@ -191,10 +203,11 @@ test('recall and memory stay steady under long churn', (t) => {
 })
 
 test('the graph recovers from the removal of most nodes, and of all', () => {
-  const sample = new Sample(2_400)
-  for (let id = 0; id < 2_400; id++) if (id % 3 !== 0) sample.remove(id)
+  const [count, share] = isThorough ? [12_000, 15] : [2_400, 3]
+  const sample = new Sample(count)
+  for (let id = 0; id < count; id++) if (id % share !== 0) sample.remove(id)
   finish(sample.index.maintain())
-  sample.assertRecall(0.95, 'a third is left')
+  sample.assertRecall(0.95, 'a part is left')
   for (const id of sample.vectors.keys()) sample.remove(id)
   finish(sample.index.maintain())
   assert.equal(sample.index.statistics().deletedCount, 0)

@@ -89,7 +89,10 @@ test('the bounds of the codes rule out no neighbor, whatever the magnitudes are'
       // One large element makes the codes of the others coarse.
       const draw = () =>
         vectorOf(
-          Array.from({ length: 16 }, (_, i) => offset + scale * (random.unit() - 0.5) * (i === 0 ? 300 : 1)),
+          Array.from(
+            { length: 16 },
+            (_, i) => offset + scale * (i === 0 ? random.pick([-20, 20]) : random.unit() - 0.5),
+          ),
           'FLOAT64',
         )
       const index = createVectorIndex({ type: 'FLOAT64', dimensions: 16, metric })
