@@ -51,22 +51,22 @@ class Sample {
     this.index.remove(id)
   }
 
-  /** Checks the recall, and that the graph answered: a scan asks about other numbers of ids than a traversal. */
+  /** Checks the recall, and that the graph answered: a scan asks about other ids than a traversal. */
   assertRecall(recallMin: number, what: string, index = this.index, cluster?: number): void {
     let [found, scanned] = [0, 0]
     for (let i = 0; i < 30; i++) {
       const query = this.draw(cluster)
-      const asked = [0, 0]
+      const asked: number[][] = [[], []]
       const [near, exact] = [0, 1].map((n) =>
         finish(
           index.nearest(query, 10, {
             isExact: n === 1,
-            accepts: () => (asked[n] = (asked[n] as number) + 1) > 0,
+            accepts: (id) => asked[n]?.push(id) !== undefined,
           }),
         ),
       )
       found += near?.distances.filter((distance) => distance <= (exact?.distances[9] as number)).length ?? 0
-      scanned += Number(asked[0] === asked[1])
+      scanned += Number(`${asked[0]}` === `${asked[1]}`)
     }
     assert.ok(found / 300 >= recallMin && scanned < 10, `${what}: recall ${found / 300}, ${scanned} scans`)
   }

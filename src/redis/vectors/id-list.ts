@@ -28,7 +28,8 @@ export class IdList {
   remove(id: number): void {
     const number = this.#chunkFor(id)
     const chunk = this.#chunks[number] as number[]
-    assert(chunk.splice(positionIn(chunk, id), 1)[0] === id, 'a removed id is in its list')
+    const [removed] = chunk.splice(positionIn(chunk, id), 1)
+    assert(removed === id, 'a removed id is in its list')
     if (chunk.length === 0) this.#chunks.splice(number, 1)
   }
 
