@@ -21,6 +21,7 @@ const numbersPerChunkMax = 64 * 1024
 const chunkBytesMax = 2 * chunkBytes
 const checksumBytes = 4
 const workPerLink = 200
+const parsedNodesPerStep = 128
 
 interface SavedNode {
   readonly number: number
@@ -75,7 +76,7 @@ export class GraphLoader {
 
   *load(chunk: Uint8Array): Steps<void> {
     const { space, nodes, graph } = this.#parts
-    for (const { number, hash, linksByLevel } of this.#parse(chunk)) {
+    for (const { number, hash, linksByLevel } of yield* this.#parse(chunk)) {
       // Ghosts leave half of the room, so that a useless hint cannot fill the index.
       if (nodes.end + linksByLevel.length * graph.capacityAt(0) >= vectorLimits.vectorsMax / 2) break
       const node = this.#nodeFor(number)
@@ -110,7 +111,7 @@ export class GraphLoader {
   }
 
   /** Returns no nodes if the chunk is damaged, has another version, or belongs to another save than the first good one. */
-  #parse(chunk: Uint8Array): SavedNode[] {
+  *#parse(chunk: Uint8Array): Steps<SavedNode[]> {
     const end = chunk.length - checksumBytes
     if (end <= 0 || chunk.length > chunkBytesMax || chunk[0] !== formatVersion) return []
     if (new ByteReader(chunk, end).u32() !== crc32c(chunk, this.#seed, 0, end)) return []
@@ -122,7 +123,7 @@ export class GraphLoader {
       while (reader.peek() !== undefined) {
         const node = this.#parseNode(reader)
         if (node === undefined) return []
-        saved.push(node)
+        if (saved.push(node) % parsedNodesPerStep === 0) yield
       }
       this.#fingerprint = fingerprint
       return saved
