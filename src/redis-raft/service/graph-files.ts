@@ -37,7 +37,7 @@ const sliceMs = 2
 
 /**
  * Keeps the vector graphs of a replica's indexes in files, so that a restart need not link all vectors again. A file is only a
- * hint: the index checks each vector against it. So it needs no sync and no position in the log, and a damaged one is ignored.
+ * hint: the index checks each vector against it. So it needs no position in the log, and a damaged one is ignored.
  * The format: docs/internals/formats/redis-search.md.
  */
 export class GraphFiles {
@@ -154,6 +154,7 @@ export class GraphFiles {
     if (files === undefined || !(await files.disk.exists(files.directory))) return
     for (const name of await files.disk.list(files.directory))
       if (!used.has(name)) await files.disk.remove(`${files.directory}/${name}`)
+    await files.disk.syncDirectory(files.directory)
   }
 }
 
@@ -182,6 +183,7 @@ async function writeChunks(disk: Disk, path: string, chunks: readonly Uint8Array
       await file.write(position, [head.view(), chunk])
       position += headSize + chunk.length
     }
+    await file.sync()
   } finally {
     await file.close()
   }

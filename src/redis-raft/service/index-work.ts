@@ -29,7 +29,7 @@ interface LongQuery {
 }
 
 const sliceMs = 2
-/** A simulated clock stands still during work, so there a slice ends after this many steps. */
+/** A simulated clock stands still during work, so there a slice ends after this many steps, and its time passes afterwards. */
 const simulatedStepCount = 16
 const longQueryCountMax = 4_096
 /** The work on a change begins after this time, so that the write is committed first, and later changes of its key join it. */
@@ -203,7 +203,7 @@ export class IndexWork {
     const { time, turns } = this.#options
     this.#isRunning = true
     while (this.#isRunning) {
-      await time.yieldBulkTurn()
+      await (time.workMsMin === undefined ? time.yieldBulkTurn() : sleep(time, sliceMs))
       // The flag falls in the task that finds no work, so that no query can arrive in between.
       const hasWorked = await turns.run(() => {
         this.#isRunning = !this.#isStopped && this.#runSlice()
@@ -246,10 +246,7 @@ export class IndexWork {
     // Each slice begins with some maintenance, so that a steady backlog does not keep that from running.
     do this.#maintain(index)
     while (!index.canStep && this.#needsMaintenance(index) && !isOver())
-    while (this.#mayStep(index)) {
-      index.step()
-      if (isOver()) break
-    }
+    for (let goesOn = this.#mayStep(index); goesOn; goesOn = index.canStep && !isOver()) index.step()
     this.#noteUpdates(index, index.updateCount - updateCount, time.monotonicMs() - beganMs)
     return true
   }

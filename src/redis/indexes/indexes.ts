@@ -1,6 +1,6 @@
 import { databaseCount } from '../commands/index.ts'
 import { type Dataset, systemDatabase } from '../dataset/index.ts'
-import type { Refusal } from '../search/index.ts'
+import type { Index, Refusal } from '../search/index.ts'
 import { Definitions, type StoredIndex } from './definitions.ts'
 import { loadSearch } from './lazy.cjs'
 import { LiveIndex } from './live-index.ts'
@@ -94,10 +94,9 @@ export class Indexes {
     const known = this.#all.get(idOf(database, stored))
     if (known?.stored.text === stored.text && !known.isObsolete) return known
     if (known !== undefined) this.#close(known)
-    const definition = search().parseDefinition(JSON.parse(stored.text))
-    if ('error' in definition) return definition
     const { dataset, random, hasWork } = this.#options
-    const engine = search().createIndex(definition, { seed: Math.floor(random() * 2 ** 32) })
+    const engine = engineFor(stored, Math.floor(random() * 2 ** 32))
+    if ('error' in engine) return engine
     const index = new LiveIndex({ dataset, database, stored, engine, hasWork })
     this.#all.set(idOf(database, stored), index)
     // A script may be undone, and so restore the checksum, after it has opened an index.
@@ -110,6 +109,16 @@ export class Indexes {
     this.#all.delete(idOf(index.database, index.stored))
     this.#followedSum = undefined
     index.close()
+  }
+}
+
+/** Returns an empty index. An exception becomes a refusal, because it would otherwise stop every replica, at each start again. */
+function engineFor({ text }: StoredIndex, seed: number): Index | Refusal {
+  try {
+    const definition = search().parseDefinition(JSON.parse(text))
+    return 'error' in definition ? definition : search().createIndex(definition, { seed })
+  } catch (error) {
+    return { error: `ERR This node cannot open the index: ${error}` }
   }
 }
 

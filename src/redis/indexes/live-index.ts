@@ -40,7 +40,7 @@ interface Update {
 
 /** The vector graphs of a smaller index are not saved, because linking it again takes a second or two. */
 export const savedDocumentCountMin = 1_000
-/** With a larger backlog, the index is dropped and built again. */
+/** With a larger backlog, the index is dropped and built again. A node with little memory has a lower limit. */
 const backlogBytesMax = 128 * 1024 * 1024
 /** The memory of a key in the backlog, besides its name. */
 const entryBytes = 64
@@ -62,6 +62,7 @@ export class LiveIndex {
   /** Whether the build waits for `restoreGraphs`. */
   awaitsGraphs: boolean
   readonly #hasWork: () => void
+  readonly #backlogBytesMax: number
   #batches: Batch[] = [newBatch()]
   #backlogBytes = 0
   #hasOverflowed = false
@@ -80,6 +81,7 @@ export class LiveIndex {
     this.stored = stored
     this.engine = engine
     this.#hasWork = hasWork
+    this.#backlogBytesMax = dataset.shareOf(backlogBytesMax)
     this.awaitsGraphs = this.hasGraphs && dataset.countOf(database, 'all') >= savedDocumentCountMin
     this.keys = dataset.follow(database, engine.definition, (key) => this.#changed(key))
   }
@@ -178,7 +180,7 @@ export class LiveIndex {
     this.#add(this.#batches.at(-1) as Batch, key)
     // The build would miss a key that is deleted now, although the readings that wait must have it.
     if (!this.#isBuilt && this.#batches.length > 1) this.#add(this.#batches[0] as Batch, key)
-    if (this.#backlogBytes <= backlogBytesMax) return
+    if (this.#backlogBytes <= this.#backlogBytesMax) return
     this.#hasOverflowed = true
     this.#forgetBacklog()
   }

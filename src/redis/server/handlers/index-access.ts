@@ -17,7 +17,11 @@ export function refusalOfPrefixes(
   prefixes: readonly string[],
 ): Refusal | undefined {
   if (!login.isChecked) return undefined
-  const all = prefixes.map((prefix) => ({ ...needs[access], name: `${prefix}*`, isPattern: true }))
+  const all = prefixes.map((prefix) => ({
+    ...needs[access],
+    name: `${prefix.replace(/[*?[\]\\]/g, '\\$&')}*`,
+    isPattern: true,
+  }))
   if (isAllowed(login, request, all)) return undefined
   return { error: `NOPERM this user has no permissions to ${access} all keys of the index` }
 }

@@ -5,8 +5,13 @@ import { type Client, modeAt } from '../clients/index.ts'
 import { setConfig } from './config-command.ts'
 import type { Subcommands } from './subcommands.ts'
 
+interface Module {
+  readonly name: string
+  readonly version: number
+}
+
 /** The versions of Redis' modules whose commands Quorate has, apart from those that it refuses by name. */
-const modules = [
+const modules: readonly Module[] = [
   { name: 'search', version: 21_005 },
   { name: 'ReJSON', version: 20_800 },
 ]
@@ -33,7 +38,7 @@ export const searchConfigSubcommands: Subcommands = {
 }
 
 /** The modules that this client can use in database 0, which is where libraries expect them. */
-export function modulesOf({ server, sharding }: Client): typeof modules {
+export function modulesOf({ server, sharding }: Client): readonly Module[] {
   if (server.sentinel !== undefined || !modeAt(server, 0).hasLeader) return []
   return modules.filter(({ name }) => sharding === undefined || name !== 'search')
 }

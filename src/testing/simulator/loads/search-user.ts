@@ -12,6 +12,8 @@ import { type ExtraSetup, keepActing } from './extra-load.ts'
 
 const thinkMs = 30
 const readerCount = 2
+/** A protocol error is expected: a client that has not logged in may send only short requests. */
+const unexpectedError = /^-ERR (?!Protocol error|.*Nothing was changed)/
 
 /**
  * Runs the commands in its arguments, each of which follows its length, if the shop has the version `ARGV[1]`. With `ARGV[2]`, a
@@ -96,7 +98,7 @@ export class SearchUser {
   /** Resolves with false if the query has no result. */
   async #query(session: ConsistentSession, query: ShopQuery, known: number): Promise<boolean> {
     const reply = await session.read(query.command)
-    if (typeof reply === 'string' && reply.startsWith('-ERR') && !reply.includes('Nothing was changed'))
+    if (typeof reply === 'string' && unexpectedError.test(reply))
       this.#report(session, { promise: searchPromises.scan, facts: `${query.command.join(' ')}: ${reply}` })
     if (!Array.isArray(reply)) return false
     const verdict = checkShopQuery(query, reply, { known, sent: this.#sent })
