@@ -127,3 +127,15 @@ test('the first program of the page about streams counts orders per customer and
   ]
   assert.deepEqual(results, expected, program.stderr)
 })
+
+test('a search finds a product as soon as its price has fallen', async (t) => {
+  if (isLeftOut(t)) return
+  const quorate = await openQuorate({ listen: 0, listenRedis: 0 })
+  t.after(() => quorate.close())
+  const script = join(installedPackage ?? '.', 'examples/product-search.sh')
+  const withCommand = ['sh', '-c', 'QUORATE="$*" sh "$0"', script]
+  const program = startProgram([], { QUORATE_ENDPOINTS: quorate.clientUrl ?? '' }, withCommand)
+  assert.equal((await program.ended(120_000)).code, 0, program.stderr)
+  const found = program.stdout.match(/(?<=\b(name|count|from)\t).+/g)
+  assert.deepEqual(found, ['Wooden chair', 'Folding steel chair', 'Wooden chair', '2', '39', '1', '199'])
+})

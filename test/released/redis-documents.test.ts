@@ -1,4 +1,5 @@
-// The previous release cannot apply the effects of JSON documents, so the first one must wait for the end of an upgrade.
+// The previous release cannot apply the effects of JSON documents, and knows no search indexes. So the first of each must wait for
+// the end of an upgrade.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { eventually, planCluster } from '../processes/harness.ts'
@@ -19,7 +20,7 @@ function until(server: Server, line: string, reply: RegExp): Promise<unknown> {
   return eventually(`${line}: ${reply}`, async () => reply.test(await run(server, line)) || undefined)
 }
 
-test('documents are refused while a node of the release remains, and work when it is upgraded', async (t) => {
+test('documents and indexes are refused while a node of the release remains, and work when it is upgraded', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await planCluster(t, 3)
   const servers = await Promise.all(
@@ -32,9 +33,11 @@ test('documents are refused while a node of the release remains, and work when i
   // Without the old node, a new one leads.
   await old.node.end('SIGTERM')
   await until(first, 'JSON.SET k $ [1]', /need this release on all nodes/)
+  await until(first, 'FT.CREATE i SCHEMA n TAG', /need this release on all nodes/)
   assert.equal(await run(first, 'EXISTS k'), '0')
   old.node.build = undefined
   await old.node.startReady()
   await until(first, 'JSON.SET k $ [1]', /OK/)
+  await until(first, 'FT.CREATE i SCHEMA n TAG', /OK/)
   assert.deepEqual([await run(old, 'JSON.GET k'), await run(old, 'GET text')], ['"[1]"', '"1"'])
 })

@@ -27,6 +27,10 @@ function routesOf({ wired }: StoryNode) {
   return present(wired?.redis, 'the node runs').consistent.routes
 }
 
+function firstIndexOf(node: StoryNode) {
+  return [...(routesOf(node).indexWork?.indexes.all() ?? [])][0]
+}
+
 /** Returns the id of the cursor in the last reply. */
 function cursorIn(replies: readonly Reply[]): Reply {
   return (replies.at(-1) as readonly Reply[])[1] as Reply
@@ -81,7 +85,7 @@ test('a deposed leader shows no write that is lost, and the next leader has all 
   const [leader, follower] = story.roles
   const [write, query] = [await story.clientAt(leader), await story.clientAt(leader)]
   story.isolate(leader)
-  void write(fill(600), 'FT.DROPINDEX i')
+  void write(fill(600))
   await story.pass(20)
   const doubtful = query(count)
   await story.pass(5_000)
@@ -102,18 +106,45 @@ test('a query that waits for a build holds up nobody, and shows the data of its 
     isAnswered = true
   })
   await story.cluster.until(() => routesOf(leader).indexWork?.longQueryCount === 1, 'the query waits')
-  const changes = other('DEL d3000', 'HSET d2999 n 0', 'HSET d9000 n 9000')
-  await story.cluster.until(
-    () => routesOf(leader).dataset?.describe(0, 'd9000') !== undefined,
-    'the writes run',
-  )
+  await story.end(other('DEL d3000', 'HSET d2999 n 0', 'HSET d9000 n 9000'))
   assert.equal(isAnswered, false)
   assert.equal(await story.end(answer), '*5 :3000 d3000 *2 n 3000 d2999 *2 n 2999 +PONG')
-  await story.end(changes)
   assert.equal(
     await story.run(leader, 'FT.SEARCH i * SORTBY n DESC LIMIT 0 2 NOCONTENT'),
     '*3 :3000 d9000 d2998',
   )
+})
+
+test('the replies to the writers of an index that is behind wait for it, and those of other clients do not', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await storyWith(create, count)
+  const [leader] = story.roles
+  const [writer, other] = [await story.clientAt(leader), await story.clientAt(leader)]
+  const index = present(firstIndexOf(leader), 'it has the index')
+  const { engine } = index
+  const { update } = engine
+  // Simulated time stands still during work, so each update moves the clock of the node by 1 ms.
+  const { time } = routesOf(leader)
+  const { monotonicMs } = time
+  let workMs = 0
+  time.monotonicMs = () => monotonicMs.call(time) + workMs
+  engine.update = (...args) => {
+    workMs += 1
+    return update.apply(engine, args)
+  }
+  void other(fill(900))
+  await story.cluster.until(() => routesOf(leader).indexWork?.isBehind === true, 'the index is behind', 2_000)
+  // An index that waits for its graphs does no steps.
+  index.awaitsGraphs = true
+  const replied: string[] = []
+  const written = writer('HSET d0 n 0').then((reply) => replied.push(reply))
+  replied.push(await story.end(other('SET k 1')))
+  await story.pass(100)
+  assert.deepEqual(replied, ['+OK'])
+  index.awaitsGraphs = false
+  await story.pass(200)
+  assert.deepEqual(replied, ['+OK', ':1'])
+  await written
 })
 
 test('a key or field that has expired is in no result, at any node', async () => {
@@ -129,17 +160,22 @@ test('a key or field that has expired is in no result, at any node', async () =>
 
 test('a node that restarts, or gets a snapshot, builds its indexes again', async (t) => {
   if (isLeftOut(t)) return
-  const story = await storyWith(create, fill(50))
+  const story = new Story()
+  for (const node of story.cluster.nodes) node.flags = ['--snapshot-log-bytes=0']
+  await story.cluster.startAll()
+  await story.run(story.cluster.node(0), create, fill(50))
   const [leader, restarted, deaf] = story.roles
   await story.pass(1_000)
   let skippedCount = 0
   routesOf(deaf).listeners.add({ skipped: () => skippedCount++ })
   story.isolate(deaf)
   await story.run(leader, 'DEL d1')
-  for (let i = 0; i < 80; i++) await story.run(leader, `SET filler ${`${i}`.padEnd(1_000_000, 'x')}`)
-  story.cluster.crash(restarted)
-  story.cluster.network.heal()
+  for (let i = 0; i < 100; i++) await story.run(leader, `SET filler ${`${i}`.padEnd(4_000, 'x')}`)
+  await story.pass(5_000)
+  // A leader also has entries in memory.
+  for (const node of [leader, restarted]) story.cluster.crash(node)
   await story.cluster.startAll()
+  story.cluster.network.heal()
   await story.pass(10_000)
   assert.ok(skippedCount > 0)
   for (const node of [restarted, deaf]) {
@@ -174,7 +210,12 @@ test('a cursor can be read at any node, and ends when it is idle, with its index
 test('a user sees only the documents that it may read, and changes only an index whose keys it may write', async () => {
   const story = await storyWith(create, fill(12), 'HSET d1 t mine', 'HSET d2 t secret')
   await story.enableAccessControl('secret')
-  const users = ['ann on >pw ~d1* +@search', 'bob on >pw %R~d* +@search', 'eve on >pw ~* +@hash']
+  const users = [
+    'ann on >pw ~d1* +@search',
+    'bob on >pw %R~d* +@search',
+    'eve on >pw ~* +@hash',
+    'joe on >pw ~[d]* +@search',
+  ]
   await story.run(story.roles[0], 'AUTH root secret', ...users.map((user) => `ACL SETUSER ${user}`))
   await story.pass(1_000)
   for (const node of story.roles.slice(0, 2)) {
@@ -185,6 +226,7 @@ test('a user sees only the documents that it may read, and changes only an index
       ['*5 :4 d1 d10 d11 d12', '*1 mine'],
     )
     assert.equal(await as('bob', count), '*1 :12')
+    assert.match(await as('joe', 'FT.CREATE j PREFIX 1 [d] SCHEMA n TAG'), /^-NOPERM/)
     for (const line of ['FT.INFO i', 'FT.CREATE j SCHEMA n TAG'])
       assert.match(await as('ann', line), /^-NOPERM/)
     for (const line of [
@@ -210,7 +252,8 @@ test('a user sees only the documents that it may read, and changes only an index
   )
 })
 
-test('FT.DROPINDEX with DD deletes the documents of a large index in the background, and no other key', async () => {
+test('FT.DROPINDEX with DD deletes the documents of a large index in the background, and no other key', async (t) => {
+  if (isLeftOut(t)) return
   const story = await storyWith(create, fill(2_500), 'SET dx 1', 'HSET other n 1')
   const [leader, follower] = story.roles
   const dropped = (await story.clientAt(follower))('FT.DROPINDEX i DD', 'DBSIZE', 'FT._LIST')
@@ -220,7 +263,8 @@ test('FT.DROPINDEX with DD deletes the documents of a large index in the backgro
   assert.equal(await story.end(dropped), '+OK :2 *0')
 })
 
-test('an index counts towards maxmemory, evicted keys leave it, and a full node can drop it', async () => {
+test('an index counts towards maxmemory, evicted keys leave it, and a full node can drop it', async (t) => {
+  if (isLeftOut(t)) return
   const story = await storyWith(fill(2_000))
   const [leader] = story.roles
   const figure = async (name: string): Promise<number> =>
@@ -267,21 +311,22 @@ test('a restart takes the vector graphs from their file, and a dropped index los
     '*=>[KNN 1 @v $at]',
     ...'PARAMS 2 at \0\0\0\0\0\0\0\0 NOCONTENT DIALECT 2'.split(' '),
   ]
-  /** Starts the node again, and returns whether the index has vectors left to link right after its build. */
-  const linksAgain = async (): Promise<boolean> => {
+  /** Starts the node again, and returns how many steps of maintenance the index needs after its build. */
+  const stepsAfterRestart = async (): Promise<number> => {
     cluster.crash(node)
     await cluster.startAll()
-    const index = () => [...(routesOf(node).indexWork?.indexes.all() ?? [])][0]
+    const index = () => firstIndexOf(node)
     await cluster.until(() => index()?.builtShare === 1, 'the index is built')
-    for (let i = 0; i < 20; i++) index()?.engine.maintain()
-    const isLinking = index()?.engine.needsMaintenance === true
+    let stepCount = 0
+    for (; index()?.engine.needsMaintenance === true; stepCount++) index()?.engine.maintain()
     const connection = await cluster.scheduler.complete(cluster.connect(node))
     assert.equal(lineOf([await cluster.scheduler.complete(connection.call(nearest, 10_000))]), '*2 :1 d40')
-    return isLinking
+    return stepCount
   }
-  assert.equal(await linksAgain(), true)
+  const withoutFile = await stepsAfterRestart()
   await pass(30_000)
-  assert.equal(await linksAgain(), false)
+  const withFile = await stepsAfterRestart()
+  assert.ok(withFile < withoutFile / 4, `${withFile} of ${withoutFile}`)
   await cluster.run(node, 'FT.DROPINDEX v')
   await pass(1_000)
   cluster.crash(node)

@@ -44,7 +44,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
   ['ACL WHOAMI', '$7 default'],
   ['CLUSTER INFO', '-ERR This instance has cluster support disabled'],
   ['ROLE', '*3 $6 master :0 *0'],
-  ['COMMAND COUNT', /^:2\d\d$/],
+  ['COMMAND COUNT', /^:3\d\d$/],
   ['TIME', /^\*2 \$10 \d+ \$\d \d+$/],
   ['SAVE', /^-ERR Quorate writes no RDB file/],
   ['BGSAVE SCHEDULE', /^-ERR Quorate writes no RDB file/],

@@ -61,3 +61,16 @@ test('a change of all replicas after the final read is reported unless a call ex
   })
   assert.deepEqual(promises, [consistentPromises.serializable])
 })
+
+test('under crashes and partitions, each query of a search index equals a scan', async (t) => {
+  if (isLeftOut(t)) return
+  const { violations, marks } = await simulate(1, startQuorate, {
+    ...drawOptions(1, 1, true),
+    nodes: 3,
+    faults: ['crash', 'partition'],
+    redisExtras: ['search'],
+    chaosMs: 8_000,
+  })
+  assert.deepEqual(violations, [])
+  assert.ok((marks.get('query checked') ?? 0) > 20)
+})

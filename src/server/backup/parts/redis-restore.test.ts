@@ -266,6 +266,18 @@ test('documents of any size come back with their changes and TTLs, but not into 
   assert.match((await story.calls.once(() => prepare(0))) ?? '', /database 0 takes no JSON documents/)
 })
 
+test('a database comes back with its search indexes and their aliases, or with a warning if the target takes none', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start(t, 1)
+  await story.run(1, 'HSET a n 1', 'FT.CREATE i SCHEMA n NUMERIC', 'FT.ALIASADD alias i')
+  await story.run(2, 'SET b 1', 'FT.CREATE other SCHEMA n TAG')
+  const prepare = await story.read(await story.save(), 1)
+  assert.equal(await story.calls.once(() => prepare(2, 'replace')), undefined)
+  assert.deepEqual(await story.run(2, 'FT._LIST', 'FT.SEARCH alias * NOCONTENT'), [['i'], [1, 'a']])
+  assert.equal(await story.calls.once(() => prepare(0)), undefined)
+  assert.match(story.warnings.join(), /index or alias "?i"? is not restored: .* consistent database/)
+})
+
 test('keys in the target need a flag, which keeps or deletes them, and a database above maxmemory is refused', async (t) => {
   const story = await Story.start(t, 1)
   const { calls } = story
