@@ -13,6 +13,7 @@ import { Arguments } from './arguments.ts'
 import type { Cursor, Reader } from './contract.ts'
 import { Execution, type Match } from './execution.ts'
 import { Hits } from './hits.ts'
+import { inKeyOrder, type PartMatches } from './key-order.ts'
 import { accepted, beyondLimit, limits, orRefusal, refusalOf } from './limits.ts'
 import { allProperties, locate, operandAt } from './properties.ts'
 import { columnValue, loadSortValue } from './ranking.ts'
@@ -27,6 +28,8 @@ interface CursorOptions {
 
 /** As in Redis. The idle time is also the most that MAXIDLE can choose. */
 const cursorDefaults: Readonly<CursorOptions> = { count: 1_000, idleMsMax: 300_000 }
+/** RANDOM_SAMPLE must choose the same rows on each replica. */
+const sampleSeed = 1
 
 export function* aggregate(
   snapshot: Snapshot,
@@ -90,20 +93,21 @@ function* run(
   isScored: boolean,
 ): Steps<Result> {
   yield* execution.prepare(request, isScored)
-  const options = { parameter: (name: string) => request.parameters.get(name), seed: execution.snapshot.seed }
+  const options = { parameter: (name: string) => request.parameters.get(name), seed: sampleSeed }
   const pipeline = accepted(planPipeline(steps, sourceOf(execution, request.dialect, isScored), options))
   return accepted(yield* pipeline.run(matchesOf(execution)))
 }
 
-/** Yields the matches in the order of their ids, and undefined for a pause. */
+/** Yields the matches in the order of their keys, and undefined for a pause. That order decides ties and the rounding of sums. */
 function* matchesOf(execution: Execution): Generator<Match | undefined, void, void> {
   const hits = Hits.take(execution.snapshot.parts)
+  const lists: PartMatches[] = []
   for (const part of execution.snapshot.parts) {
     for (const _ of execution.match(part, hits)) yield undefined
-    for (let at = 0; at < hits.count; at++)
-      yield { part, doc: hits.docs[at] as number, score: hits.scores[at] as number }
+    lists.push({ part, docs: hits.docs.slice(0, hits.count), scores: hits.scores.slice(0, hits.count) })
   }
   hits.release()
+  yield* inKeyOrder(lists, execution.work)
 }
 
 function sourceOf(execution: Execution, dialect: number, isScored: boolean): Source<Match> {

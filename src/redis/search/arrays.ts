@@ -1,9 +1,11 @@
 // Typed arrays that grow, and a list of strings in two of them.
 import { latin1FromRange, putLatin1, type Steps } from '../../base/util/index.ts'
+import type { Work } from './limits.ts'
 
 type Numbers = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float32Array | Float64Array
 
 const copiedPerStep = 262_144
+const comparisonUnits = 4
 
 function allocateLike<Array extends Numbers>(array: Array, length: number): Array {
   return new (array.constructor as new (length: number) => Array)(length)
@@ -37,6 +39,30 @@ export function lowerBound(array: Uint16Array | Float64Array, end: number, value
     else high = middle
   }
   return low
+}
+
+/** Returns the numbers below `count` in the order of `compare`, by a stable merge sort that pauses by its work. */
+export function* sortedIndexes(
+  count: number,
+  compare: (one: number, other: number) => number,
+  work: Work,
+): Steps<Int32Array> {
+  let [from, to] = [new Int32Array(count), new Int32Array(count)]
+  for (let at = 0; at < count; at++) from[at] = at
+  for (let size = 1; size < count; size *= 2) {
+    for (let first = 0; first < count; first += 2 * size) {
+      const middle = Math.min(first + size, count)
+      const end = Math.min(middle + size, count)
+      for (let at = first, left = first, right = middle; at < end; at++) {
+        const isLeft =
+          right === end || (left < middle && compare(from[left] as number, from[right] as number) <= 0)
+        to[at] = from[isLeft ? left++ : right++] as number
+        if (work.spend(comparisonUnits)) yield
+      }
+    }
+    ;[from, to] = [to, from]
+  }
+  return from
 }
 
 /** Strings outside the object heap. The list only grows. */
@@ -82,6 +108,31 @@ export class TextList {
       if (difference !== 0) return difference
     }
     return size - text.length
+  }
+
+  /** Compares a text with one of any list: by their sizes, and then by their bytes. */
+  compareBySize(index: number, other: TextList, otherIndex: number, work: Work): number {
+    const first = this.offsets[index] as number
+    const otherFirst = other.offsets[otherIndex] as number
+    const size = (this.offsets[index + 1] as number) - first
+    let order = size - ((other.offsets[otherIndex + 1] as number) - otherFirst)
+    let at = 0
+    for (; order === 0 && at < size; at++)
+      order = (this.bytes[first + at] as number) - (other.bytes[otherFirst + at] as number)
+    work.add(comparisonUnits + (at >> 1))
+    return order
+  }
+
+  /** Returns the first index from `first` on whose text begins with `prefix`, or `end`. */
+  findPrefix(prefix: string, first: number, end: number): number {
+    const { bytes, offsets } = this
+    for (let index = first; index < end; index++) {
+      const start = offsets[index] as number
+      let shared = 0
+      while (shared < prefix.length && bytes[start + shared] === prefix.charCodeAt(shared)) shared++
+      if (shared === prefix.length && start + shared <= (offsets[index + 1] as number)) return index
+    }
+    return end
   }
 
   *trim(): Steps<void> {

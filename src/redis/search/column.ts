@@ -1,5 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
-import { lowerBound, TextList, trimmed, withRoom } from './arrays.ts'
+import { lowerBound, sortedIndexes, TextList, trimmed, withRoom } from './arrays.ts'
+import type { Work } from './limits.ts'
 
 /**
  * The values of one field in a segment, in the order of their documents. A document can have any number of them. A column has
@@ -14,6 +15,8 @@ export class Column {
   /** The range of the numbers, by which a query skips the segment. */
   min: number = Number.POSITIVE_INFINITY
   max: number = Number.NEGATIVE_INFINITY
+  /** The indexes of the numbers in ascending order. Undefined until the column is sealed. */
+  #order: Int32Array | undefined
 
   /** `count` and `textSize` are the room that it begins with. */
   constructor(hasTexts: boolean, count = 0, textSize = 0) {
@@ -23,7 +26,11 @@ export class Column {
   }
 
   heldBytes(): number {
-    return this.docs.byteLength + this.numbers.byteLength + (this.texts?.heldBytes() ?? 0)
+    return (
+      this.docs.byteLength +
+      this.numbers.byteLength +
+      (this.texts?.heldBytes() ?? this.#order?.byteLength ?? 0)
+    )
   }
 
   add(doc: number, value: number | string): void {
@@ -51,9 +58,34 @@ export class Column {
     return this.texts === undefined ? (this.numbers[index] as number) : this.texts.at(index)
   }
 
-  *trim(): Steps<void> {
+  /** Returns the indexes of the numbers from `min` to `max`, or undefined if the column is not sealed. */
+  indexesBetween(min: number, max: number): Int32Array | undefined {
+    const { numbers } = this
+    const order = this.#order
+    if (order === undefined) return undefined
+    const countWhile = (holds: (number: number) => boolean): number => {
+      let [low, high] = [0, order.length]
+      while (low < high) {
+        const middle = (low + high) >>> 1
+        if (holds(numbers[order[middle] as number] as number)) low = middle + 1
+        else high = middle
+      }
+      return low
+    }
+    return order.subarray(
+      countWhile((number) => number < min),
+      countWhile((number) => number <= max),
+    )
+  }
+
+  /** Ends the additions. */
+  *seal(work: Work): Steps<void> {
     this.docs = yield* trimmed(this.docs, this.count)
-    if (this.texts === undefined) this.numbers = yield* trimmed(this.numbers, this.count)
-    else yield* this.texts.trim()
+    if (this.texts !== undefined) return yield* this.texts.trim()
+    const numbers = yield* trimmed(this.numbers, this.count)
+    this.numbers = numbers
+    const compare = (one: number, other: number): number =>
+      Number((numbers[one] as number) > (numbers[other] as number))
+    this.#order = yield* sortedIndexes(this.count, compare, work)
   }
 }

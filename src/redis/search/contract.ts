@@ -27,7 +27,7 @@ export interface Coverage {
 }
 
 export interface IndexOptions {
-  /** Seeds the hash of keys, and the reducer RANDOM_SAMPLE. */
+  /** Seeds the hash of keys. */
   readonly seed: number
 }
 

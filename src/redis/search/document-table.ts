@@ -1,5 +1,6 @@
-import { assert } from '../../base/util/index.ts'
-import { lowerBound, TextList } from './arrays.ts'
+import { assert, type Steps } from '../../base/util/index.ts'
+import { lowerBound, sortedIndexes, TextList } from './arrays.ts'
+import type { Work } from './limits.ts'
 
 /** What an index knows about a document besides its terms and columns. */
 export interface DocumentFacts {
@@ -27,6 +28,8 @@ export class DocumentTable {
   readonly scores: Float32Array
   /** The version of the index that deleted each document, or 0. Undefined until the first deletion. */
   deletedAt: Float64Array | undefined
+  /** The place of each doc in the order of the keys. Undefined until the table is sealed. */
+  keyRanks: Uint16Array | undefined
   readonly #keyHashes: Int32Array
   /** A hash table with linear probing. A slot has a doc plus one, or 0. */
   readonly #slots: Uint16Array
@@ -43,7 +46,7 @@ export class DocumentTable {
 
   heldBytes(): number {
     const numberBytes = this.ids.byteLength + 4 * this.lengths.byteLength + (this.deletedAt?.byteLength ?? 0)
-    return numberBytes + this.keys.heldBytes() + this.#slots.byteLength
+    return numberBytes + this.keys.heldBytes() + this.#slots.byteLength + (this.keyRanks?.byteLength ?? 0)
   }
 
   add({ id, key, keyHash, length, frequencyMax, score }: DocumentFacts): void {
@@ -62,6 +65,19 @@ export class DocumentTable {
     let slot = keyHash & mask
     while (this.#slots[slot] !== 0) slot = (slot + 1) & mask
     this.#slots[slot] = doc + 1
+  }
+
+  /** Ends the additions. */
+  *seal(work: Work): Steps<void> {
+    const { keys, count } = this
+    yield* keys.trim()
+    const order = yield* sortedIndexes(
+      count,
+      (one, other) => keys.compareBySize(one, keys, other, work),
+      work,
+    )
+    this.keyRanks = new Uint16Array(count)
+    for (let rank = 0; rank < count; rank++) this.keyRanks[order[rank] as number] = rank
   }
 
   factsOf(doc: number): DocumentFacts {

@@ -1,10 +1,11 @@
 // One query on one snapshot: which documents match, with which scores and distances.
 import { present, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Neighbors, QueryOptions } from '../vectors/index.ts'
+import { type Neighbors, type QueryOptions, vectorLimits } from '../vectors/index.ts'
 import { shown } from './arguments.ts'
 import { lowerBound } from './arrays.ts'
 import type { Document, Reader } from './contract.ts'
 import { Hits } from './hits.ts'
+import { inKeyOrder, type PartMatches } from './key-order.ts'
 import { beyondLimit, limits, lookupUnits, Refused, unitsPerStep, Work } from './limits.ts'
 import { narrow } from './matching.ts'
 import { intersection, type Plan, Planner, type Selection, select, selected, type TermPlan } from './plan.ts'
@@ -123,8 +124,49 @@ export class Execution {
       this.#plan?.kind === 'all'
         ? { accepts: this.#accepting((part, doc) => mayRead?.(part.documents.keys.at(doc)) ?? true) }
         : yield* this.#filterOf(query)
-    const search = index.nearest(query.vector, count, { ...optionsOf(query), ...filter })
-    return yield* this.#selectionOf(query, yield* this.#metered(search))
+    const options: QueryOptions = { ...optionsOf(query), ...filter }
+    const isExact =
+      query.isExact || query.field.vector?.hnsw === undefined || options.candidates !== undefined
+    if (!isExact || count === 0)
+      return yield* this.#selectionOf(
+        query,
+        yield* this.#metered(index.nearest(query.vector, count, options)),
+      )
+    // One more neighbour shows whether the last place has a tie, which the vector index would break by the ids.
+    const asked = Math.min(count + 1, vectorLimits.kMax)
+    let found = yield* this.#metered(index.nearest(query.vector, asked, options))
+    const radius = found.distances[asked - 1]
+    if (radius !== undefined && radius === found.distances[count - 1]) {
+      found = yield* this.#metered(index.within(query.vector, radius, { ...options, isExact }))
+      yield* this.#breakTie(found, radius, count)
+    }
+    const [ids, distances] = [found.ids.subarray(0, count), found.distances.subarray(0, count)]
+    return yield* this.#selectionOf(query, { ids, distances })
+  }
+
+  /** Gives the places up to `count` that have the greatest distance, `radius`, to the documents with the first keys. */
+  *#breakTie({ ids, distances }: Neighbors, radius: number, count: number): Steps<void> {
+    const { snapshot, work } = this
+    let place = lowerBound(distances, distances.length, radius)
+    const lists: PartMatches[] = []
+    let tied = ids.subarray(place)
+    for (const part of snapshot.parts) {
+      const { documents } = part
+      const docs = new Uint16Array(
+        lowerBound(tied, tied.length, (documents.ids[part.count - 1] as number) + 1),
+      )
+      for (let at = 0; at < docs.length; at++) {
+        docs[at] = documents.findId(tied[at] as number)
+        if (work.spend(lookupUnits)) yield
+      }
+      lists.push({ part, docs })
+      tied = tied.subarray(docs.length)
+    }
+    for (const match of inKeyOrder(lists, work)) {
+      if (place === count) return
+      if (match === undefined) yield
+      else ids[place++] = match.part.documents.ids[match.doc] as number
+    }
   }
 
   /** Returns the options that restrict a search of vectors to the matches of the plan. */
@@ -143,7 +185,7 @@ export class Execution {
       field.vector?.hnsw === undefined ||
       count <= Math.max(measured.countMax, measured.shareMax * documentCount)
     )
-      return { candidates: idsOf(parts, lists) }
+      return { candidates: { [Symbol.iterator]: () => idsOf(parts, lists) } }
     return {
       accepts: this.#accepting(({ number }, doc) => {
         const docs = lists[number] as Uint16Array
@@ -248,7 +290,7 @@ function optionsOf({ efRuntime, epsilon, isExact }: VectorQuery): QueryOptions {
   return { efRuntime, epsilon, isExact }
 }
 
-function* idsOf(parts: readonly Part[], lists: readonly Uint16Array[]): Iterable<number> {
+function* idsOf(parts: readonly Part[], lists: readonly Uint16Array[]): Iterator<number> {
   for (const { number, documents } of parts)
     for (const doc of lists[number] as Uint16Array) yield documents.ids[doc] as number
 }

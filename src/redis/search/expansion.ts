@@ -8,6 +8,9 @@ import { firstWord } from './terms.ts'
 /** Tests the bytes from `first` up to `end`. */
 type Test = (bytes: Uint8Array, first: number, end: number) => boolean
 
+/** The terms that a scan skips between two looks at its work. */
+const skippedMax = 512
+
 /**
  * Calls `found` for each matching term that begins with `namespace`, which is empty for words. The wording applies to the rest of
  * the term.
@@ -28,22 +31,18 @@ export function* expand(
     wording.kind === 'pattern' ? patternTest(pattern, work) : fuzzyTest(wording.text, wording.distance, work)
   const { count } = texts
   for (let index = terms.isSorted ? terms.lowerBound(prefix || firstWord) : 0; index < count; index++) {
+    // A sorted dictionary has the terms with the prefix side by side, and the other kind has them anywhere.
+    const end = Math.min(count, index + (terms.isSorted ? 1 : skippedMax))
+    const next = texts.findPrefix(prefix, index, end)
+    work.add((next - index) * (1 + (prefix.length >> 2)))
+    if (next === end && terms.isSorted) return
+    index = Math.min(next, end - 1)
     const { bytes, offsets } = texts
     const first = offsets[index] as number
-    const end = offsets[index + 1] as number
-    let shared = 0
-    while (
-      shared < prefix.length &&
-      first + shared < end &&
-      bytes[first + shared] === prefix.charCodeAt(shared)
-    )
-      shared++
-    if (shared < prefix.length) {
-      if (terms.isSorted) return
-    } else if (namespace !== '' || (bytes[first] as number) >= firstWord.charCodeAt(0)) {
-      if (test(bytes, first + namespace.length, end)) found(index)
-    }
-    if (work.spend(4 + shared)) yield
+    const isCandidate =
+      next < end && (namespace !== '' || (bytes[first] as number) >= firstWord.charCodeAt(0))
+    if (isCandidate && test(bytes, first + namespace.length, offsets[index + 1] as number)) found(index)
+    if (work.spend(4 + prefix.length)) yield
   }
 }
 

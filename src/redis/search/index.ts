@@ -11,14 +11,16 @@
  * Invariants
  * 1. A key has at most one document in each version.
  * 2. Nothing that a view reads changes for it: segments only grow or are replaced, and each deletion has its version.
- * 3. Matches, totals and scores depend only on the documents of the view, and not on its segments. Ties follow the ids.
+ * 3. A reply depends only on the documents of the view, and not on their ids or segments, unless it comes from an HNSW graph.
+ *    Ties follow the keys.
  * 4. A query that passes a limit gets an error, and never a part of its result.
  *
  * Files in reading order. Definitions: `contract`, `limits`, `arguments`, `schema`, `vector-options`, `definition`.
  * Text: `words`, `languages`, `terms`. Storage: `arrays`, `document-table`, `column`, `postings`, `sealed-terms`, `open-terms`,
  * `segment`, `merge`, `vector-fields`. Updates: `properties`, `extraction`, `insertion`, `snapshot`, `search-index`.
  * Syntax: `query`, `query-scanner`, `field-clauses`, `query-parser`, `request`. Matching: `scorers`, `expansion`, `plan`, `hits`,
- * `matching`, `proximity`, `execution`, `ranking`. Commands: `search-command`, `aggregate-command`, `info-command`, `view`.
+ * `matching`, `proximity`, `key-order`, `execution`, `ranking`. Commands: `search-command`, `aggregate-command`, `info-command`,
+ * `view`.
  *
  * Sources: the command reference and the search manual of Redis 8, and where they are silent, the replies of RediSearch 2.10.
  * The reasons: docs/internals/design/redis-search.md.

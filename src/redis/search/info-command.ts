@@ -2,6 +2,7 @@
 import type { Reply } from '../codec/index.ts'
 import type { IndexFacts, Reader } from './contract.ts'
 import type { Definition } from './definition.ts'
+import { limits } from './limits.ts'
 import { allFlags, type Field } from './schema.ts'
 import { statusMap } from './search-command.ts'
 import { bytesOf } from './segment.ts'
@@ -99,9 +100,11 @@ function attributeOf(
   return version === 3 ? statusMap({ ...entries, flags: set }) : [...Object.entries(entries).flat(), ...set]
 }
 
-/** The last error can quote its document, so only a reader of that key sees it. */
+/** The last error can quote its document, so only a reader of that key sees it. A key that was cut short proves nothing. */
 function errorsOf(failures: Failures | undefined, { mayRead }: Reader): Reply {
-  const shown = failures !== undefined && (mayRead?.(failures.lastKey) ?? true) ? failures : undefined
+  const maySee = ({ lastKey }: Failures): boolean =>
+    mayRead === undefined || (lastKey.length < limits.termBytes && mayRead(lastKey))
+  const shown = failures !== undefined && maySee(failures) ? failures : undefined
   return statusMap({
     'indexing failures': failures?.count ?? 0,
     'last indexing error': shown?.lastError ?? 'N/A',

@@ -20,12 +20,16 @@ export interface Matching {
 
 /** A degree of latitude is a little longer than this. */
 const metersPerDegreeMin = 111_000
+/** These plans find their documents without listing all of a part, and count their own work. */
+const selective: ReadonlySet<Plan['kind']> = new Set(['term', 'and', 'or', 'range'])
+/** A range with at most this many values, and this share of its column, sorts their docs instead of scanning. */
+const sortedRange = { countMax: 8_192, shareMax: 1 / 16 }
 
 /** Keeps the hits that match a plan. Deleted documents can be among them. */
 export function* narrow(plan: Plan, hits: Hits, matching: Matching): Steps<void> {
   const { part, work } = matching
   if (hits.count === 0) return
-  if (work.spend(lookupUnits + (hits.isAll && plan.kind === 'term' ? 0 : hits.count))) yield
+  if (work.spend(lookupUnits + (hits.isAll && selective.has(plan.kind) ? hits.count >> 6 : hits.count))) yield
   switch (plan.kind) {
     case 'term':
       return narrowByTerm(plan, hits, matching)
@@ -82,6 +86,7 @@ function* unite(plans: readonly Plan[], hits: Hits, matching: Matching): Steps<S
       own.copyDocs(hits)
       yield* narrow(plan, own, matching)
       sums.add(own, matching.takesBest)
+      work.add(own.count)
     }
   }
   own.release()
@@ -168,6 +173,15 @@ function narrowByRange({ min, max }: Range, column: Column, hits: Hits, work: Wo
     hits.setCount(0)
     return
   }
+  const indexes = hits.isAll ? column.indexesBetween(min, max) : undefined
+  if (
+    indexes !== undefined &&
+    indexes.length <= Math.min(sortedRange.countMax, sortedRange.shareMax * count)
+  ) {
+    work.add(lookupUnits + 16 * indexes.length)
+    setDocs(hits, column, indexes)
+    return
+  }
   work.add(hits.isAll ? count : Math.min(count, lookupUnits * hits.count))
   if (!hits.isAll) {
     hits.keep((doc) => {
@@ -184,6 +198,19 @@ function narrowByRange({ min, max }: Range, column: Column, hits: Hits, work: Wo
     const doc = docs[at] as number
     if (doc === last || doc >= hits.count) continue
     hits.docs[kept++] = doc
+    last = doc
+  }
+  hits.scores.fill(0, 0, kept)
+  hits.setCount(kept)
+}
+
+/** Makes the documents of some values of a column the hits. */
+function setDocs(hits: Hits, column: Column, indexes: Int32Array): void {
+  let kept = 0
+  let last = -1
+  for (const index of indexes.toSorted()) {
+    const doc = column.docs[index] as number
+    if (doc !== last) hits.docs[kept++] = doc
     last = doc
   }
   hits.scores.fill(0, 0, kept)

@@ -60,7 +60,7 @@ function* mergeDocuments(sources: readonly Source[], count: number, work: Work):
       if (work.spend(lookupUnits + facts.key.length)) yield
     }
   }
-  yield* merged.keys.trim()
+  yield* merged.seal(work)
   return merged
 }
 
@@ -84,10 +84,12 @@ function* mergeTerms(sources: readonly Source[], work: Work): Steps<SealedTerms>
     if (least === undefined) break
     for (const reader of readers) {
       if (reader.text !== least) continue
-      const before = store.count + store.positionCount
-      reader.source.terms.copyPostings(indexOf(reader), reader.source.newDocs, store)
+      const { terms, newDocs } = reader.source
+      for (let done = 0; done >= 0;) {
+        done = terms.copyPostings(indexOf(reader), done, newDocs, store, work)
+        if (work.spend(lookupUnits + least.length)) yield
+      }
       advance(reader)
-      if (work.spend(lookupUnits + least.length + 2 * (store.count + store.positionCount - before))) yield
     }
     merged.endTerm(least)
   }
@@ -131,7 +133,7 @@ function* mergeColumns(sources: readonly Source[], field: number, work: Work): S
       if (work.spend(column.texts === undefined ? 8 : lookupUnits)) yield
     }
   }
-  yield* merged.trim()
+  yield* merged.seal(work)
   return merged.count === 0 ? undefined : merged
 }
 

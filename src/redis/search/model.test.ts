@@ -53,6 +53,7 @@ function fieldsOf({ title, body, tags, number, place }: Row): Record<string, str
   }
 }
 
+const byKey = (one: Row, other: Row): number => Number(one.key.slice(1)) - Number(other.key.slice(1))
 const countOf = (list: readonly string[], word: string): number => list.filter((one) => one === word).length
 const lengthOf = ({ title, body }: Row): number => 2 * title.length + body.length
 
@@ -176,7 +177,7 @@ function drawQuery(random: SeededRandom, depth: number, isNegated = false): Aske
   }
 }
 
-/** Asks a random query of a view, whose rows are in the order of their last change, and checks the reply. */
+/** Asks a random query of a view, whose rows are in the order of their keys, and checks the reply. */
 function* check(random: SeededRandom, keys: IndexedKeys, view: View, rows: readonly Row[]): Steps<void> {
   const { text, score } = drawQuery(random, 3)
   const mayRead = random.chance(0.3) ? (key: string) => !/[147]$/.test(key) : undefined
@@ -238,6 +239,63 @@ function* check(random: SeededRandom, keys: IndexedKeys, view: View, rows: reado
     else assert.equal(found[at]?.key, row.key, `${query} ${order}`)
 }
 
+/** Returns an index of the rows, after a random history of other documents, deletions and merges. */
+function afterHistory(random: SeededRandom, rows: readonly Row[], openCount: number): IndexedKeys {
+  // These weights make the lengths fractions of very different sizes, whose sums are rounded.
+  const weighted = schema
+    .replace('WEIGHT 2', 'WEIGHT 98765432.1')
+    .replace('body TEXT', 'body TEXT WEIGHT 0.003')
+  const keys = new IndexedKeys(weighted, { ...sizes, openCount })
+  const left = [...rows]
+  while (left.length > 0) {
+    const row = left.splice(random.between(0, left.length), 1)[0] as Row
+    for (const key of [row.key, 'gone'])
+      if (random.chance(0.4)) keys.set(key, hashOf(fieldsOf(drawRow(random, key))))
+    keys.set(row.key, hashOf(fieldsOf(row)))
+    if (random.chance(0.5)) keys.index.maintain()
+  }
+  keys.set('gone', undefined)
+  return keys
+}
+
+test('indexes with the same documents and different histories give the same replies', () => {
+  const random = new SeededRandom(1)
+  const tails = [
+    'WITHSCORES LIMIT 2 5',
+    'WITHSCORES SCORER TFIDF LIMIT 0 100',
+    'WITHSCORES SCORER BM25STD.NORM',
+    'SORTBY number DESC LIMIT 3 4',
+    'SORTBY title',
+  ]
+  const pipelines = [
+    'ADDSCORES LOAD 1 @__key LIMIT 2 5',
+    'LOAD 1 @__key SORTBY 2 @number DESC MAX 7',
+    'LOAD 1 @__key APPLY matched_terms() AS terms',
+    'ADDSCORES LOAD 1 @__key GROUPBY 1 @number REDUCE STDDEV 1 @__score REDUCE TOLIST 1 @__key REDUCE RANDOM_SAMPLE 2 @__key 2',
+  ]
+  for (let round = 0; round < (isThorough ? 40 : 2); round++) {
+    const rows = Array.from({ length: 60 }, (_, at) => drawRow(random, `k${at}`))
+    const [one, other] = [afterHistory(random, rows, 4), afterHistory(random, rows, random.pick([7, 1_000]))]
+    for (let count = 0; count < 40; count++) {
+      const { text } = drawQuery(random, 2)
+      const nearest = `=>[KNN ${random.between(1, 9)} @place $v]`
+      const query = random.pick([text, text, `(${text})${nearest}`, `*${nearest}`, '*'])
+      const argsWith = (tail: string): string[] => [
+        query,
+        ...`${tail} DIALECT 2 PARAMS 2 v`.split(' '),
+        blobOf(20),
+      ]
+      const [search, pipeline] = [
+        argsWith(`NOCONTENT ${random.pick(tails)}`),
+        argsWith(random.pick(pipelines)),
+      ]
+      const replies = [one.search(search), one.aggregate(pipeline)]
+      assert.ok(replies.every(Array.isArray), JSON.stringify(replies))
+      assert.deepEqual([other.search(search), other.aggregate(pipeline)], replies, `${search} ${pipeline}`)
+    }
+  }
+})
+
 for (let seed = 1; seed <= (isThorough ? 20 : 1); seed++) {
   test(`each query equals a scan of the documents of its view (seed ${seed})`, () => {
     const random = new SeededRandom(seed)
@@ -257,7 +315,8 @@ for (let seed = 1; seed <= (isThorough ? 20 : 1); seed++) {
           : hashOf({ ...fieldsOf(row), ...(fate === 'misfit' && { number: 'x' }) }),
       )
       for (let count = random.between(0, 3); count > 0; count--) keys.index.maintain()
-      if (random.chance(0.1)) views.push({ view: keys.index.openView(), rows: [...model.values()] })
+      if (random.chance(0.1))
+        views.push({ view: keys.index.openView(), rows: [...model.values()].sort(byKey) })
       if (views.length > 4) views.splice(random.between(0, 5), 1)[0]?.view.close()
       if (views.length === 0 || !random.chance(0.25)) continue
       const { view, rows } = random.pick(views)

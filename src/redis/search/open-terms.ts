@@ -1,6 +1,7 @@
 import { StringMap } from '../../base/util/index.ts'
 import { TextList } from './arrays.ts'
 import type { Language } from './languages.ts'
+import { unitsPerStep, type Work } from './limits.ts'
 import { countOf, docOf, PostingStore, type Postings, positionCountMax, withDoc } from './postings.ts'
 import type { TermCounts } from './sealed-terms.ts'
 import { ownCopy } from './words.ts'
@@ -103,12 +104,16 @@ export class OpenTerms {
   }
 
   /** See `SealedTerms.copyPostings`. */
-  copyPostings(index: number, newDocs: Int32Array, target: PostingStore): void {
+  copyPostings(index: number, done: number, newDocs: Int32Array, target: PostingStore, work: Work): number {
     const { items } = this.all[index] as OpenTerm
-    for (let at = 0; at < items.length; at += 1 + countOf(items[at] as number)) {
+    const end = Math.min(items.length, done + unitsPerStep / 2)
+    let at = done
+    for (; at < end; at += 1 + countOf(items[at] as number)) {
       const posting = items[at] as number
       const doc = newDocs[docOf(posting)] as number
       if (doc >= 0) target.add(withDoc(posting, doc), items, at + 1)
     }
+    work.add(2 * (at - done))
+    return at === items.length ? -1 : at
   }
 }

@@ -1,5 +1,5 @@
 // Turns the clauses of a query into a plan for one snapshot: it looks the terms up, weighs them, and finds the vectors in range.
-import { type Steps, StringMap, unreachable } from '../../base/util/index.ts'
+import { type Steps, StringMap, sortInSteps, unreachable } from '../../base/util/index.ts'
 import { seededHashOf } from '../structures/index.ts'
 import { expand } from './expansion.ts'
 import type { Language } from './languages.ts'
@@ -180,11 +180,13 @@ export class Planner {
       })
     }
     const plans: Plan[] = []
-    for (const [text, indexes] of found) plans.push(yield* this.#weigh(text, indexes, weights, weight))
+    // The order of the terms is that of the sum of their scores, whose rounding must not depend on the segments.
+    const sorted = yield* sortInSteps([...found], (one, other) => (one[0] < other[0] ? -1 : 1))
+    for (const [text, indexes] of sorted) plans.push(yield* this.#weigh(text, indexes, weights, weight))
     return union(plans)
   }
 
-  /** A score counts only the documents of the snapshot, so it does not depend on the progress of compaction. */
+  /** With a scorer, `size` counts no deleted document, because both the gain and the order of the sums depend on it. */
   *#weigh(text: string, indexes: readonly number[], weights: readonly number[], weight: number): Steps<Plan> {
     const { snapshot, scorer, work } = this.#context
     const isScored = weight > 0 && scorer !== noScorer
@@ -193,7 +195,7 @@ export class Planner {
       const index = indexes[part.number] as number
       if (index < 0) continue
       const { terms } = part
-      const isCounted = terms.isSorted && !(isScored && part.hasDeleted)
+      const isCounted = terms.isSorted && (scorer === noScorer || !part.hasDeleted)
       size += isCounted ? terms.docCountOf(index) : this.#countVisible(part, index)
       if (work.spend(lookupUnits)) yield
     }

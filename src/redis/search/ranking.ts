@@ -1,9 +1,11 @@
-// Finds the first matches of a query in the order of their scores or of a property, and counts all.
-import { type Steps, sortInSteps } from '../../base/util/index.ts'
+// Finds the first matches of a query in the order of their scores or of a property, and counts all. Keys break the ties.
+import type { Steps } from '../../base/util/index.ts'
 import { shown } from './arguments.ts'
+import { sortedIndexes } from './arrays.ts'
 import type { Execution, Match } from './execution.ts'
 import { Hits } from './hits.ts'
-import { beyondLimit, limits, lookupUnits, Refused } from './limits.ts'
+import { compareKeys } from './key-order.ts'
+import { beyondLimit, limits, lookupUnits, Refused, type Work } from './limits.ts'
 import { propertyAt } from './properties.ts'
 import { type Field, sortsFolded } from './schema.ts'
 import type { Part } from './snapshot.ts'
@@ -26,6 +28,8 @@ interface SortSource {
   readonly field: Field | undefined
 }
 
+type Compare = (one: Ranked, other: Ranked, work: Work) => number
+
 const loadUnits = 16 * lookupUnits
 const spareCount = 32
 
@@ -36,28 +40,39 @@ class Leaders {
   last: Ranked | undefined
   #textBytes = 0
   readonly #count: number
-  readonly #compare: (one: Ranked, other: Ranked) => number
+  readonly #compare: Compare
+  readonly #work: Work
 
-  constructor(count: number, compare: (one: Ranked, other: Ranked) => number) {
+  constructor(count: number, compare: Compare, work: Work) {
     this.#count = count
     this.#compare = compare
+    this.#work = work
   }
 
-  /** Returns whether the caller must call `sort` now. */
+  isBeforeLast(match: Ranked): boolean {
+    return this.last === undefined || this.#compare(match, this.last, this.#work) < 0
+  }
+
+  /** The match must come before `last`. Returns whether the caller must call `sort` now. */
   offer(match: Ranked): boolean {
-    if (this.last !== undefined && this.#compare(match, this.last) > 0) return false
     this.#textBytes += sizeOf(match)
     return this.matches.push(match) >= 2 * this.#count + spareCount || this.#textBytes > 2 * limits.replyBytes
   }
 
   *sort(): Steps<void> {
     const { matches } = this
-    this.matches =
-      matches.length < 1_024 ? matches.sort(this.#compare) : yield* sortInSteps(matches, this.#compare)
-    if (matches.length >= this.#count) {
-      this.matches.length = this.#count
-      this.last = this.matches.at(-1)
+    const [compare, work] = [this.#compare, this.#work]
+    const order = yield* sortedIndexes(
+      matches.length,
+      (one, other) => compare(matches[one] as Ranked, matches[other] as Ranked, work),
+      work,
+    )
+    this.matches = []
+    for (const index of order.subarray(0, this.#count)) {
+      this.matches.push(matches[index] as Ranked)
+      if (work.spend(16)) yield
     }
+    if (matches.length >= this.#count) this.last = this.matches.at(-1)
     if (this.#textBytes > 0) this.#textBytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0)
     if (this.#textBytes > limits.replyBytes)
       throw beyondLimit('The texts of SORTBY', limits.replyBytes, 'bytes')
@@ -77,7 +92,11 @@ export function* rank(
   const { parts } = execution.snapshot
   const source = order && sortSourceOf(execution, order.property)
   const isReversed = order?.isDescending === true
-  const leaders = new Leaders(count, order === undefined ? byScore : isReversed ? byValueDescending : byValue)
+  const leaders = new Leaders(
+    count,
+    order === undefined ? byScore : isReversed ? byValueDescending : byValue,
+    execution.work,
+  )
   const hits = Hits.take(parts)
   let total = 0
   // Values often grow with the ids, as times do. A visit in the wanted order then meets the leaders first.
@@ -100,17 +119,22 @@ function* offerByScore(
   { work }: Execution,
 ): Steps<void> {
   for (let at = 0; ; at++) {
-    at = firstAbove(scores, at, count, leaders.last?.score ?? Number.NEGATIVE_INFINITY)
+    const { last } = leaders
+    at = firstAtLeast(scores, at, count, last?.score ?? Number.NEGATIVE_INFINITY)
     if (at === count) return
-    if (leaders.offer({ part, doc: docs[at] as number, score: scores[at] as number, value: undefined }))
-      yield* leaders.sort()
-    if (work.spend(lookupUnits)) yield
+    const doc = docs[at] as number
+    const score = scores[at] as number
+    if (score !== last?.score || compareKeys(part, doc, last.part, last.doc, work) < 0) {
+      work.add(lookupUnits)
+      if (leaders.offer({ part, doc, score, value: undefined })) yield* leaders.sort()
+    }
+    if (work.spend(0)) yield
   }
 }
 
-function firstAbove(scores: Float64Array, first: number, end: number, threshold: number): number {
+function firstAtLeast(scores: Float64Array, first: number, end: number, threshold: number): number {
   let at = first
-  while (at < end && (scores[at] as number) <= threshold) at++
+  while (at < end && (scores[at] as number) < threshold) at++
   return at
 }
 
@@ -131,11 +155,10 @@ function* offerByValue(
       value = yield* loadSortValue(execution, { part, doc, score: 0 }, source.field as Field)
       units = loadUnits + (value?.length ?? 0)
     }
-    const last = leaders.last?.value
-    const isBehind = value !== undefined && last !== undefined && (isReversed ? value <= last : value >= last)
-    if (!isBehind) {
+    const match = { part, doc, score: scores[at] as number, value }
+    if (leaders.isBeforeLast(match)) {
       units += lookupUnits
-      if (leaders.offer({ part, doc, score: scores[at] as number, value })) yield* leaders.sort()
+      if (leaders.offer(match)) yield* leaders.sort()
     }
     if (execution.work.spend(units)) yield
   }
@@ -172,27 +195,28 @@ export function* loadSortValue(execution: Execution, match: Match, field: Field)
   return foldCase(text)
 }
 
-function byId(one: Match, other: Match): number {
-  return one.part.number - other.part.number || one.doc - other.doc
+function byKey(one: Match, other: Match, work: Work): number {
+  return compareKeys(one.part, one.doc, other.part, other.doc, work)
 }
 
-function byScore(one: Ranked, other: Ranked): number {
-  return other.score - one.score || byId(one, other)
+function byScore(one: Ranked, other: Ranked, work: Work): number {
+  return other.score - one.score || byKey(one, other, work)
 }
 
-function byValue(one: Ranked, other: Ranked): number {
-  return missingLast(one, other) || ascending(one, other)
+function byValue(one: Ranked, other: Ranked, work: Work): number {
+  return missingLast(one, other) || ascending(one, other, work)
 }
 
-function byValueDescending(one: Ranked, other: Ranked): number {
-  return missingLast(one, other) || ascending(other, one)
+function byValueDescending(one: Ranked, other: Ranked, work: Work): number {
+  return missingLast(one, other) || ascending(other, one, work)
 }
 
 function missingLast(one: Ranked, other: Ranked): number {
   return Number(one.value === undefined) - Number(other.value === undefined)
 }
 
-function ascending(one: Ranked, other: Ranked): number {
-  if (one.value === other.value) return byId(one, other)
+function ascending(one: Ranked, other: Ranked, work: Work): number {
+  work.add(8 + (Math.min(sizeOf(one), sizeOf(other)) >> 4))
+  if (one.value === other.value) return byKey(one, other, work)
   return (one.value as number | string) < (other.value as number | string) ? -1 : 1
 }

@@ -1,5 +1,6 @@
 import type { Steps } from '../../base/util/index.ts'
 import { TextList, trimmed } from './arrays.ts'
+import { unitsPerStep, type Work } from './limits.ts'
 import { countOf, docOf, PostingStore, type Postings, withDoc } from './postings.ts'
 
 /** How much a dictionary with its postings holds. */
@@ -76,17 +77,26 @@ export class SealedTerms {
     return this.#docCounts[index] as number
   }
 
-  /** Adds the postings of a term to `target`. `newDocs` has the doc that each gets there, or -1 to leave it out. */
-  copyPostings(index: number, newDocs: Int32Array, target: PostingStore): void {
+  /**
+   * Adds the postings of a term to `target`, until it is time for a pause. `newDocs` has the doc that each gets there, or -1 to
+   * leave it out. `done` is 0 at first. Returns its value for the next call, or -1 at the end.
+   */
+  copyPostings(index: number, done: number, newDocs: Int32Array, target: PostingStore, work: Work): number {
     const { postings, positions } = this.store
     const first = this.#offsets[index] as number
-    let position = this.store.positionsAt(first)
-    for (let at = first, end = this.#offsets[index + 1] as number; at < end; at++) {
+    const end = this.#offsets[index + 1] as number
+    let at = first + done
+    let position = this.store.positionsAt(at)
+    let units = 0
+    for (; at < end && units < unitsPerStep; at++) {
       const posting = postings[at] as number
       const doc = newDocs[docOf(posting)] as number
       if (doc >= 0) target.add(withDoc(posting, doc), positions, position)
       position += countOf(posting)
+      units += 2 + 2 * countOf(posting)
     }
+    work.add(units)
+    return at === end ? -1 : at - first
   }
 
   /** Gives a term the postings that `store` got since the term before. A term without any is left out. */

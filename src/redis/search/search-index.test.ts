@@ -45,6 +45,27 @@ test('a deletion during a merge is not lost', () => {
   assert.deepEqual(keysOf(keys, 'w1'), [1, 'a'])
 })
 
+test('a merge that pauses within the postings of one word loses none', (t) => {
+  if (isLeftOut(t)) return
+  const keys = new IndexedKeys('SCHEMA t TEXT', { ...small, openCount: 2 })
+  for (const key of 'abcdefgh') keys.set(key, hashOf({ t: `${'x '.repeat(60_000)}${key}z` }))
+  keys.settle()
+  for (const key of 'abh') assert.deepEqual(keysOf(keys, `"x ${key}z"`), [1, key])
+})
+
+test('a narrow range of a sealed segment has each document once', () => {
+  const keys = new IndexedKeys('ON JSON SCHEMA $.n AS n NUMERIC', { ...small, openCount: 100 })
+  for (let at = 0; at < 100; at++)
+    keys.set(`k${at}`, jsonOf(`{"n":[${(at * 37) % 100},${((at * 37) % 100) + 0.5}]}`))
+  keys.settle()
+  const found = ['@n:[36.5 37.5]', '@n:[(36.5 (38]', '@n:[99.5 +inf]'].map((query) => keysOf(keys, query))
+  assert.deepEqual(found, [
+    [2, 'k1', 'k28'],
+    [1, 'k1'],
+    [1, 'k27'],
+  ])
+})
+
 test('a long document is indexed in steps, and views see the old one until the last', () => {
   const keys = new IndexedKeys('SCHEMA t TEXT')
   keys.set('k', hashOf({ t: 'old' }))
@@ -103,9 +124,10 @@ test('a hidden document shows in no total, group, neighbour, tag or error', () =
   const keys = new IndexedKeys('SCHEMA g TAG n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2')
   keys.set('secret:1', hashOf({ g: 'secret', v: blobOf(0) }))
   keys.set('secret:2', hashOf({ n: 'secret' }))
+  keys.set(`open${'x'.repeat(2 ** 20)}!`, hashOf({ v: 'x', n: 'secret' }))
   keys.set('open', hashOf({ g: 'open', v: blobOf(3) }))
   keys.settle()
-  const hidden = { mayRead: (key: string) => key === 'open' }
+  const hidden = { mayRead: (key: string) => /^openx*$/.test(key) }
   const nearest = ['*=>[KNN 1 @v $v AS d]', 'RETURN', '1', 'd', 'PARAMS', '2', 'v', blobOf(0)]
   assert.deepEqual(keys.search(nearest, hidden), [1, 'open', { map: ['d', '9'] }])
   assert.deepEqual(keys.search(['*', 'LIMIT', '0', '0'], hidden), [1])

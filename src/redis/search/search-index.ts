@@ -27,6 +27,12 @@ import { ownCopy } from './words.ts'
  */
 const backlogMax = { stepping: 1, waiting: 8 }
 
+const lengthScale = 2 ** 32
+
+function fixedPointOf(length: number): bigint {
+  return BigInt(Math.round(length * lengthScale))
+}
+
 /** Returns an empty index. `sizes` is for tests. */
 export function createIndex(
   definition: Definition,
@@ -53,7 +59,8 @@ class SearchIndex implements Index {
   #mayMerge = false
   /** Each update has the next version, which is also the id of its document. */
   #version = 0
-  #length = 0
+  /** The sum of `fixedPointOf` for the lengths. It is exact, so it does not depend on the order of the updates. */
+  #length = 0n
   #isUpdating = false
   /** The versions of the open views, oldest first. */
   readonly #views = new Set<{ readonly version: number }>()
@@ -120,7 +127,7 @@ class SearchIndex implements Index {
       parts,
       version: this.#version,
       documentCount: this.documentCount,
-      length: this.#length,
+      length: Number(this.#length) / lengthScale,
       seed: this.#seed,
       vectors: this.#vectors.indexes,
       failures: this.#failures,
@@ -159,7 +166,7 @@ class SearchIndex implements Index {
       documents.add({ id, key, keyHash, length, frequencyMax: insertion.frequencyMax, score: values.score })
       if (isWhole) {
         this.documentCount++
-        this.#length += length
+        this.#length += fixedPointOf(length)
       } else {
         documents.delete(documents.count - 1, neverVisible)
         this.#vectors.removeNow(id)
@@ -192,7 +199,8 @@ class SearchIndex implements Index {
       if (doc < 0) continue
       const bytesBefore = documents.heldBytes()
       documents.delete(doc, version)
-      this.#length = --this.documentCount === 0 ? 0 : this.#length - (documents.lengths[doc] as number)
+      this.documentCount--
+      this.#length -= fixedPointOf(documents.lengths[doc] as number)
       this.#vectors.delete(documents.ids[doc] as number, version, this.#oldestVersion())
       if (segment !== this.#open) {
         this.#closedBytes += documents.heldBytes() - bytesBefore
