@@ -18,6 +18,10 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
     (sum, index) => sum + index.statistics().usedBytes,
     0,
   )
+  const recordCount = sum(({ terms }) => terms.counts().postingCount)
+  const positionCount = sum(({ terms }) => terms.counts().positionCount)
+  const positionBytes = sum(({ terms }) => terms.counts().positionCount * (terms.counts().isWide ? 4 : 2))
+  const invertedBytes = sum(({ terms }) => terms.heldBytes())
   const { cursorCount, allCursorCount = cursorCount } = facts
   return statusMap({
     index_name: facts.name,
@@ -28,14 +32,24 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
     max_doc_id: snapshot.version,
     // A term counts once for each segment that has it.
     num_terms: sum(({ terms }) => terms.texts.count),
-    num_records: sum(({ terms }) => terms.counts().postingCount),
-    inverted_sz_mb: mebibytes(sum(({ terms }) => terms.heldBytes())),
+    num_records: recordCount,
+    inverted_sz_mb: mebibytes(invertedBytes),
     vector_index_sz_mb: mebibytes(vectorBytes),
+    // The positions are a part of the inverted index, and the keys are a part of the table of documents.
+    offset_vectors_sz_mb: mebibytes(positionBytes),
     doc_table_size_mb: mebibytes(sum(({ documents }) => documents.heldBytes())),
     sortable_values_size_mb: mebibytes(
       sum((part) => bytesOf(part) - part.terms.heldBytes() - part.documents.heldBytes()),
     ),
+    key_table_size_mb: mebibytes(sum(({ documents }) => documents.keys.heldBytes())),
     total_index_memory_sz_mb: mebibytes(sum(bytesOf) + vectorBytes),
+    records_per_doc_avg: average(
+      recordCount,
+      sum(({ documents }) => documents.count),
+    ),
+    bytes_per_record_avg: average(invertedBytes, recordCount),
+    offsets_per_term_avg: average(positionCount, recordCount),
+    offset_bits_per_record_avg: average(8 * positionBytes, positionCount),
     hash_indexing_failures: failures.get(wholeIndex)?.count ?? 0,
     indexing: Number(facts.builtShare < 1),
     percent_indexed: { double: facts.builtShare },
@@ -54,6 +68,10 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
 
 function mebibytes(bytes: number): Reply {
   return { double: bytes / 2 ** 20 }
+}
+
+function average(total: number, count: number): Reply {
+  return { double: count === 0 ? 0 : total / count }
 }
 
 function definitionOf({

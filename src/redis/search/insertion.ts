@@ -5,9 +5,10 @@ import { type Extract, type FieldValues, tooManyValues } from './extraction.ts'
 import { type Language, stemmedBytesMin } from './languages.ts'
 import { beyondLimit, limits, lookupUnits, Work } from './limits.ts'
 import type { OpenTerm, OpenTerms } from './open-terms.ts'
+import { phoneticBytesMin, phoneticCodeOf } from './phonetics.ts'
 import { type Field, sortsFolded } from './schema.ts'
 import type { Segment } from './segment.ts'
-import { emptyTextTerm, missingTerm, stemTerm, tagTerm } from './terms.ts'
+import { emptyTextTerm, missingTerm, phoneticTerm, stemTerm, tagTerm } from './terms.ts'
 import { foldCase, isSpace, WordReader } from './words.ts'
 
 export interface OpenSegment extends Segment {
@@ -95,7 +96,11 @@ export class Insertion {
   }
 
   /** Adds words until it is time for a pause. Returns whether it has reached the end. */
-  #addWords(words: WordReader, { textNumber, weight }: Field, language: Language | undefined): boolean {
+  #addWords(
+    words: WordReader,
+    { textNumber, weight, isPhonetic }: Field,
+    language: Language | undefined,
+  ): boolean {
     const { terms } = this.#segment
     for (;;) {
       const before = words.at
@@ -117,6 +122,12 @@ export class Insertion {
             units += stemUnits
           }
           if (term.stem !== undefined) terms.add(term.stem, this.#doc, textNumber, this.#position)
+        }
+        if (isPhonetic && word.length >= phoneticBytesMin) {
+          const code = phoneticCodeOf(word)
+          if (code !== undefined)
+            terms.add(terms.termOf(phoneticTerm(code)), this.#doc, textNumber, this.#position)
+          units += stemUnits
         }
       }
       if (this.#work.spend(units)) return false

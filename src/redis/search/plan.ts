@@ -3,13 +3,14 @@ import { type Steps, StringMap, sortInSteps, unreachable } from '../../base/util
 import { seededHashOf } from '../structures/index.ts'
 import { expand } from './expansion.ts'
 import type { Language } from './languages.ts'
-import { beyondLimit, limits, lookupUnits, type Work } from './limits.ts'
+import { beyondLimit, limits, lookupUnits, Refused, type Work } from './limits.ts'
+import { phoneticCodeOf } from './phonetics.ts'
 import { docOf } from './postings.ts'
 import type { Circle, Clause, Proximity, Range, VectorQuery, Wording } from './query.ts'
 import type { Field } from './schema.ts'
 import { noScorer, type Scorer } from './scorers.ts'
 import { isVisible, type Part, type Snapshot } from './snapshot.ts'
-import { emptyTextTerm, missingTerm, stemTerm, tagTerm } from './terms.ts'
+import { emptyTextTerm, missingTerm, phoneticTerm, stemTerm, tagTerm } from './terms.ts'
 
 /** Some documents of each part, by the number of the part. Each has a distance, or 0. */
 export type Selection = (Map<number, number> | undefined)[]
@@ -56,6 +57,9 @@ export interface PlanContext {
   within(query: VectorQuery, radius: number): Steps<Selection>
 }
 
+/** The weights of the TEXT fields for each kind of term. See `TermPlan`. */
+type FieldWeights = readonly [words: number[], stems: number[], phoneticCodes: number[]]
+
 const nothing: Plan = { kind: 'or', plans: [], size: 0 }
 const plainWeights = [1]
 /** Weights multiply, and an infinite one would make scores NaN. */
@@ -64,8 +68,10 @@ const weightMax = 1e100
 export class Planner {
   readonly #context: PlanContext
   readonly #textFields: readonly Field[]
-  /** For each list of fields in the query, the weights of words and those of stems. */
-  readonly #weights = new Map<readonly Field[], readonly [number[], number[]]>()
+  /** The weights for each list of fields in the query. */
+  readonly #weights = new Map<readonly Field[], FieldWeights>()
+  /** The attribute $phonetic of the clause that is being planned. */
+  #isPhonetic: boolean | undefined
   #expansionCount = 0
 
   constructor(context: PlanContext) {
@@ -99,8 +105,13 @@ export class Planner {
         return { kind: 'not', plan: yield* this.plan(clause.clause, 0), size: size + 1 }
       case 'optional':
         return union([yield* this.plan(clause.clause, weight), { kind: 'all', gain: 0, size: size + 1 }])
-      case 'weighted':
-        return yield* this.plan(clause.clause, Math.min(weightMax, weight * clause.weight))
+      case 'weighted': {
+        const outer = this.#isPhonetic
+        this.#isPhonetic = clause.isPhonetic ?? outer
+        const plan = yield* this.plan(clause.clause, Math.min(weightMax, weight * clause.weight))
+        this.#isPhonetic = outer
+        return plan
+      }
       case 'within':
         return selected(yield* this.#context.within(clause.query, clause.radius))
       case 'range':
@@ -118,7 +129,7 @@ export class Planner {
   }
 
   *#word(wording: Wording, fields: readonly Field[], weight: number): Steps<Plan> {
-    const [weights, stemWeights] = this.#weightsOf(fields)
+    const [weights, stemWeights, codeWeights] = this.#weightsOf(fields)
     if (wording.kind !== 'exact') return yield* this.#expanded('', wording, weights, weight)
     const { text } = wording
     // A parameter can begin with a control character, and must not reach the terms of tags by that.
@@ -130,20 +141,28 @@ export class Planner {
       const stemmed = weights.map((weight, at) => (stemWeights[at] === 1 ? weight : -1))
       if (stem !== text) plans.push(yield* this.#term(stem, stemmed, weight))
     }
+    if (codeWeights.includes(1)) {
+      const code = (this.#isPhonetic ?? wording.isStemmed) ? phoneticCodeOf(text) : undefined
+      if (code !== undefined) plans.push(yield* this.#term(phoneticTerm(code), codeWeights, weight))
+    } else if (this.#isPhonetic === true)
+      throw new Refused('The attribute $phonetic needs a field with PHONETIC')
     return union(plans)
   }
 
-  /** As in Redis, the weight of a field does not apply to stems. */
-  #weightsOf(fields: readonly Field[]): readonly [number[], number[]] {
-    let both = this.#weights.get(fields)
-    if (both !== undefined) return both
-    both = [this.#textFields.map(() => -1), this.#textFields.map(() => -1)]
-    for (const { textNumber, weight, flags } of fields) {
-      both[0][textNumber] = weight
-      if (!flags.has('NOSTEM')) both[1][textNumber] = 1
+  /** As in Redis, the weight of a field does not apply to stems and phonetic codes. */
+  #weightsOf(fields: readonly Field[]): FieldWeights {
+    const known = this.#weights.get(fields)
+    if (known !== undefined) return known
+    const noField = (): number[] => this.#textFields.map(() => -1)
+    const [words, stems, codes] = [noField(), noField(), noField()]
+    for (const { textNumber, weight, flags, isPhonetic } of fields) {
+      words[textNumber] = weight
+      if (!flags.has('NOSTEM')) stems[textNumber] = 1
+      if (isPhonetic) codes[textNumber] = 1
     }
-    this.#weights.set(fields, both)
-    return both
+    const weights = [words, stems, codes] as const
+    this.#weights.set(fields, weights)
+    return weights
   }
 
   *#term(text: string, weights: readonly number[], weight: number): Steps<Plan> {

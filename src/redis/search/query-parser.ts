@@ -356,6 +356,7 @@ class QueryParser {
 
   #withAttributes(clause: Clause | undefined): Clause | undefined {
     let [weight, slop, isInOrder] = [1, -1, false]
+    let isPhonetic: boolean | undefined
     for (const [name, value] of this.#attributes()) {
       const number = parseNumber(value) ?? Number.NaN
       const isTrue = /^(?:true|1)$/i.test(value)
@@ -363,9 +364,9 @@ class QueryParser {
       if (name === 'WEIGHT' && number >= 0 && number <= weightMax) weight = number
       else if (name === 'SLOP' && Number.isInteger(number) && number >= -1) slop = number
       else if (name === 'INORDER' && isBoolean) isInOrder = isTrue
-      else if (name === 'PHONETIC' && isTrue) throw unsupported('PHONETIC')
+      else if (name === 'PHONETIC' && isBoolean) isPhonetic = isTrue
       else if (clause?.kind === 'within') setVectorOption(clause.query, name, value)
-      else if (name !== 'PHONETIC' || !isBoolean)
+      else
         throw new Refused(
           `Invalid attribute $${name.toLowerCase()}: ${shown(value)} before offset ${this.#scanner.at}`,
         )
@@ -373,8 +374,9 @@ class QueryParser {
     if (clause === undefined) return undefined
     const near =
       slop < 0 && !isInOrder ? clause : withProximity(clause, { slop: slop < 0 ? Infinity : slop, isInOrder })
-    if (weight === 1) return near
-    return near.kind === 'weighted' ? { ...near, weight } : { kind: 'weighted', clause: near, weight }
+    if (weight === 1 && isPhonetic === undefined) return near
+    if (near.kind !== 'weighted') return { kind: 'weighted', clause: near, weight, isPhonetic }
+    return { ...near, weight: weight === 1 ? near.weight : weight, isPhonetic: isPhonetic ?? near.isPhonetic }
   }
 }
 

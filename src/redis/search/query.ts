@@ -9,7 +9,7 @@ export const [anyBytes, anyCharacter] = [-1, -2] as const
 
 /** What a word or tag of a query stands for. */
 export type Wording =
-  /** With `isStemmed`, the other words with its stem match too. */
+  /** With `isStemmed`, the other words with its stem match too, and in a field with PHONETIC those that sound alike. */
   | { readonly kind: 'exact'; readonly text: string; readonly isStemmed: boolean }
   | { readonly kind: 'pattern'; readonly pattern: Pattern }
   | { readonly kind: 'fuzzy'; readonly text: string; readonly distance: number }
@@ -55,7 +55,13 @@ export type Clause =
   | { readonly kind: 'and'; readonly clauses: readonly Clause[]; readonly proximity?: Proximity | undefined }
   | { readonly kind: 'or'; readonly clauses: readonly Clause[] }
   | { readonly kind: 'not' | 'optional'; readonly clause: Clause }
-  | { readonly kind: 'weighted'; readonly clause: Clause; readonly weight: number }
+  /** `isPhonetic` is the attribute $phonetic, if the query has it. */
+  | {
+      readonly kind: 'weighted'
+      readonly clause: Clause
+      readonly weight: number
+      readonly isPhonetic: boolean | undefined
+    }
   | { readonly kind: 'within'; readonly query: VectorQuery; readonly radius: number }
   | Range
   | Circle

@@ -20,8 +20,8 @@ test('each command has its recorded reply', () => {
     const version = line[2] === '2' ? 2 : 3
     // The sizes in FT.INFO change with the layout of memory.
     const text = writeReply(store.run(command, version), version).replace(
-      /_mb\r\n(?:\$\d+\r\n)?.*/g,
-      '_mb SIZE',
+      /(_mb|bytes_per_record_avg)\r\n(?:\$\d+\r\n)?.*/g,
+      '$1 SIZE',
     )
     return `  ${version} ${text
       .replace(/\$0\r\n/g, '""')

@@ -1,8 +1,9 @@
 // The fields of an index, as the arguments after SCHEMA describe them.
 import { type Path, parsePath } from '../json/index.ts'
 import type { VectorOptions } from '../vectors/index.ts'
-import { type Arguments, shown } from './arguments.ts'
+import { type Arguments, badArgument, shown } from './arguments.ts'
 import { accepted, beyondLimit, limits, Refused, unsupported } from './limits.ts'
+import { phoneticMatchers } from './phonetics.ts'
 import { parseVectorOptions } from './vector-options.ts'
 
 export type FieldType = 'TEXT' | 'TAG' | 'NUMERIC' | 'GEO' | 'VECTOR'
@@ -24,6 +25,8 @@ export interface Field extends Location {
   readonly textNumber: number
   readonly flags: ReadonlySet<Flag>
   readonly weight: number
+  /** Whether words that sound alike match. As in Redis, FT.INFO does not report it. */
+  readonly isPhonetic: boolean
   /** Empty if a value is one tag. */
   readonly separator: string
   readonly vector: VectorOptions | undefined
@@ -87,13 +90,17 @@ function parseField(args: Arguments, isJson: boolean, numbers: Pick<Field, 'numb
   const vector = type === 'VECTOR' ? parseVectorOptions(args) : undefined
   const flags = new Set<Flag>()
   let weight = 1
+  let isPhonetic = false
   let separator = isJson ? '' : ','
   for (;;) {
     const flag = flagsOfType[type].find((flag) => args.takes(flag))
     if (flag !== undefined) flags.add(flag)
     else if (type === 'TEXT' && args.takes('WEIGHT')) weight = args.number('WEIGHT', 0, weightMax)
-    else if (type === 'TEXT' && args.takes('PHONETIC')) throw unsupported('PHONETIC')
-    else if (type === 'TAG' && args.takes('SEPARATOR')) separator = args.text('SEPARATOR')
+    else if (type === 'TEXT' && args.takes('PHONETIC')) {
+      if (!phoneticMatchers.includes(args.text('PHONETIC')))
+        throw badArgument('PHONETIC', `Expected one of ${phoneticMatchers.join(', ')}`)
+      isPhonetic = true
+    } else if (type === 'TAG' && args.takes('SEPARATOR')) separator = args.text('SEPARATOR')
     else break
     if (separator.length > 1)
       throw new Refused(`Tag separator must be a single character. Got \`${shown(separator)}\``)
@@ -101,7 +108,17 @@ function parseField(args: Arguments, isJson: boolean, numbers: Pick<Field, 'numb
   if (flags.has('NOINDEX') && flags.has('INDEXMISSING'))
     throw new Refused(`Field \`${shown(name)}\` cannot be defined with both \`NOINDEX\` and \`INDEXMISSING\``)
   if (flags.has('SORTABLE') && (type === 'NUMERIC' || isJson)) flags.add('UNF')
-  return { ...locationOf(identifier, isJson), ...numbers, name, type, flags, weight, separator, vector }
+  return {
+    ...locationOf(identifier, isJson),
+    ...numbers,
+    name,
+    type,
+    flags,
+    weight,
+    isPhonetic,
+    separator,
+    vector,
+  }
 }
 
 function isFieldType(type: string): type is FieldType {
