@@ -37,4 +37,5 @@ export type {
 } from './contract.ts'
 export { parsePredicate } from './expressions.ts'
 export { planPipeline } from './pipeline.ts'
+export { sortedIndexes } from './sorting.ts'
 export { readStep, type Step } from './step-parser.ts'

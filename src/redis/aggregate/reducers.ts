@@ -186,7 +186,7 @@ function quantile({ words, missing, nextSlot, budget }: Arguments): Reducer {
         numbers.push(number)
       },
       *result() {
-        const sorted = yield* sort(numbers, (one, other) => (one > other ? 1 : 0), budget)
+        const sorted = yield* sort(numbers, Number, () => 0, budget)
         return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN
       },
     }

@@ -10,16 +10,25 @@ export interface SortSlot {
 
 export type Compare<Item> = (one: Item, other: Item) => number
 
+/** The order of rows. */
+export interface RowOrder extends Compare<Values> {
+  /** Returns a number that orders rows as far as the numbers differ, or NaN if the first key is no number. */
+  readonly leadOf: (values: Values) => number
+}
+
 /** The memory of a kept row without its values, with an allowance for its document. */
 const rowBytes = 80
 /** `TopRows` keeps at least this many rows beyond its limit before it sorts them. */
 const surplusMin = 16
-/** A sort first orders blocks that fit the processor's cache. A power of four leaves each block in its own array. */
-const blockSize = 1_024
 
 /** Returns the order of rows by their keys. A row that lacks a key comes last in both directions. */
-export function orderBy(keys: readonly SortSlot[], budget: Budget): Compare<Values> {
-  return (one, other) => {
+export function orderBy(keys: readonly SortSlot[], budget: Budget): RowOrder {
+  const [first] = keys
+  const leadOf = (values: Values): number => {
+    const value = first && values[first.slot]
+    return typeof value !== 'number' ? Number.NaN : first?.isDescending ? -value : value
+  }
+  const compare: Compare<Values> = (one, other) => {
     budget.pace(keys.length)
     for (let at = 0; at < keys.length; at++) {
       const { slot, isDescending } = keys[at] as SortSlot
@@ -34,49 +43,81 @@ export function orderBy(keys: readonly SortSlot[], budget: Budget): Compare<Valu
     }
     return 0
   }
+  return Object.assign(compare, { leadOf })
 }
 
-/** Returns the items in order, by a merge sort that overwrites `items`. */
-export function* sort<Item>(items: Item[], compare: Compare<Item>, budget: Budget): Steps<Item[]> {
-  const spare: Item[] = []
-
-  /** Merges the sorted runs of `width` items in [first, last) until they have `widthEnd`. Returns the array that has them. */
-  function* merge(first: number, last: number, width: number, widthEnd: number): Steps<Item[]> {
-    let [from, to] = [items, spare]
-    for (let size = width; size < widthEnd; size *= 2) {
-      for (let start = first; start < last; start += 2 * size) {
-        const middle = Math.min(start + size, last)
-        const end = Math.min(middle + size, last)
-        for (let at = start, left = start, right = middle; at < end; at++) {
-          const isLeft =
-            right === end || (left < middle && compare(from[left] as Item, from[right] as Item) <= 0)
-          to[at] = from[isLeft ? left++ : right++] as Item
-          budget.pace(0.5)
-          if (budget.takePause()) yield
-        }
+/**
+ * Returns the numbers below `count` in the order of `compare`. It asks `isPauseDue` after each move. It merges two runs as soon as
+ * both exist, while their items are in the processor's cache, and it moves no object that the garbage collector would follow.
+ */
+export function* sortedIndexes(
+  count: number,
+  compare: Compare<number>,
+  isPauseDue: () => boolean,
+): Steps<Int32Array> {
+  const [even, odd] = [new Int32Array(count), new Int32Array(count)]
+  let to = even
+  for (let next = 0; next < count; next++) {
+    even[next] = next
+    to = even
+    // A run moves to the other array with each merge. The last index ends all runs, also those without a partner.
+    for (let size = 1; size < count && ((next & size) !== 0 || next === count - 1); size *= 2) {
+      const from = to
+      to = from === even ? odd : even
+      const first = next - (next % (2 * size))
+      const middle = Math.min(first + size, next + 1)
+      for (let at = first, left = first, right = middle; at <= next; at++) {
+        const isLeft =
+          right > next || (left < middle && compare(from[left] as number, from[right] as number) <= 0)
+        to[at] = from[isLeft ? left++ : right++] as number
+        if (isPauseDue()) yield
       }
-      ;[from, to] = [to, from]
     }
-    return from
   }
+  return to
+}
 
-  const count = items.length
-  if (count <= blockSize) return yield* merge(0, count, 1, count)
-  for (let first = 0; first < count; first += blockSize)
-    yield* merge(first, Math.min(first + blockSize, count), 1, blockSize)
-  return yield* merge(0, count, blockSize, count)
+/** Returns the items in order. It calls `compare` only where the numbers of `leadOf`, which lie side by side, do not decide. */
+export function* sort<Item>(
+  items: Item[],
+  leadOf: (item: Item) => number,
+  compare: Compare<Item>,
+  budget: Budget,
+): Steps<Item[]> {
+  if (items.length < 2) return items
+  const isPauseDue = (): boolean => {
+    budget.pace(1)
+    return budget.takePause()
+  }
+  const leads = new Float64Array(items.length)
+  for (let at = 0; at < items.length; at++) {
+    leads[at] = leadOf(items[at] as Item)
+    if (isPauseDue()) yield
+  }
+  const byLead: Compare<number> = (one, other) => {
+    const difference = (leads[one] as number) - (leads[other] as number)
+    if (difference < 0) return -1
+    return difference > 0 ? 1 : compare(items[one] as Item, items[other] as Item)
+  }
+  const order = yield* sortedIndexes(items.length, byLead, isPauseDue)
+  const sorted: Item[] = []
+  for (let at = 0; at < order.length; at++) {
+    sorted.push(items[order[at] as number] as Item)
+    if (isPauseDue()) yield
+  }
+  return sorted
 }
 
 /** Keeps the first `countMax` rows of an order. It holds at most about twice as many. */
 export class TopRows<Row extends { readonly values: Values }> {
-  readonly #order: Compare<Values>
+  readonly #order: RowOrder
   readonly #countMax: number
   readonly #budget: Budget
   #rows: Row[] = []
   /** The last row of the top, as of the latest sort. A new row must come before it. */
   #last: Row | undefined
 
-  constructor(order: Compare<Values>, countMax: number, budget: Budget) {
+  constructor(order: RowOrder, countMax: number, budget: Budget) {
     this.#order = order
     this.#countMax = countMax
     this.#budget = budget
@@ -98,7 +139,12 @@ export class TopRows<Row extends { readonly values: Values }> {
 
   *#trim(): Steps<void> {
     const budget = this.#budget
-    const rows = yield* sort(this.#rows, (one, other) => this.#order(one.values, other.values), budget)
+    const rows = yield* sort(
+      this.#rows,
+      ({ values }) => this.#order.leadOf(values),
+      (one, other) => this.#order(one.values, other.values),
+      budget,
+    )
     while (rows.length > this.#countMax) {
       const { values } = rows.pop() as Row
       budget.hold(-rowBytes - sizeOfRow(values))

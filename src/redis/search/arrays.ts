@@ -1,11 +1,12 @@
 // Typed arrays that grow, and a list of strings in two of them.
 import { latin1FromRange, putLatin1, type Steps } from '../../base/util/index.ts'
+import { sortedIndexes } from '../aggregate/index.ts'
 import type { Work } from './limits.ts'
 
 type Numbers = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float32Array | Float64Array
 
 const copiedPerStep = 262_144
-const comparisonUnits = 4
+const comparisonUnits = 6
 
 function allocateLike<Array extends Numbers>(array: Array, length: number): Array {
   return new (array.constructor as new (length: number) => Array)(length)
@@ -41,28 +42,13 @@ export function lowerBound(array: Uint16Array | Float64Array, end: number, value
   return low
 }
 
-/** Returns the numbers below `count` in the order of `compare`, by a stable merge sort that pauses by its work. */
-export function* sortedIndexes(
+/** Returns the numbers below `count` in the order of `compare`, and counts the work of the sort. */
+export function indexesBy(
   count: number,
   compare: (one: number, other: number) => number,
   work: Work,
 ): Steps<Int32Array> {
-  let [from, to] = [new Int32Array(count), new Int32Array(count)]
-  for (let at = 0; at < count; at++) from[at] = at
-  for (let size = 1; size < count; size *= 2) {
-    for (let first = 0; first < count; first += 2 * size) {
-      const middle = Math.min(first + size, count)
-      const end = Math.min(middle + size, count)
-      for (let at = first, left = first, right = middle; at < end; at++) {
-        const isLeft =
-          right === end || (left < middle && compare(from[left] as number, from[right] as number) <= 0)
-        to[at] = from[isLeft ? left++ : right++] as number
-        if (work.spend(comparisonUnits)) yield
-      }
-    }
-    ;[from, to] = [to, from]
-  }
-  return from
+  return sortedIndexes(count, compare, () => work.spend(comparisonUnits))
 }
 
 /** Strings outside the object heap. The list only grows. */

@@ -1,5 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
-import { lowerBound, sortedIndexes, TextList, trimmed, withRoom } from './arrays.ts'
+import { indexesBy, lowerBound, TextList, trimmed, withRoom } from './arrays.ts'
 import type { Work } from './limits.ts'
 
 /**
@@ -86,6 +86,6 @@ export class Column {
     this.numbers = numbers
     const compare = (one: number, other: number): number =>
       Number((numbers[one] as number) > (numbers[other] as number))
-    this.#order = yield* sortedIndexes(this.count, compare, work)
+    this.#order = yield* indexesBy(this.count, compare, work)
   }
 }

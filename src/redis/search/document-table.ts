@@ -1,5 +1,5 @@
 import { assert, type Steps } from '../../base/util/index.ts'
-import { lowerBound, sortedIndexes, TextList } from './arrays.ts'
+import { indexesBy, lowerBound, TextList } from './arrays.ts'
 import type { Work } from './limits.ts'
 
 /** What an index knows about a document besides its terms and columns. */
@@ -71,11 +71,7 @@ export class DocumentTable {
   *seal(work: Work): Steps<void> {
     const { keys, count } = this
     yield* keys.trim()
-    const order = yield* sortedIndexes(
-      count,
-      (one, other) => keys.compareBySize(one, keys, other, work),
-      work,
-    )
+    const order = yield* indexesBy(count, (one, other) => keys.compareBySize(one, keys, other, work), work)
     this.keyRanks = new Uint16Array(count)
     for (let rank = 0; rank < count; rank++) this.keyRanks[order[rank] as number] = rank
   }

@@ -96,6 +96,7 @@ export class Execution {
     this.#wordPlans ??= wordPlansOf(present(this.#words, 'a query is prepared'))
     if (this.#wordPlans.length > limits.matchedTermCount)
       throw beyondLimit('A query with matched_terms()', limits.matchedTermCount, 'terms')
+    this.work.add(lookupUnits * this.#wordPlans.length)
     return this.#wordPlans.filter((plan) => hasWord(plan, part, doc)).map(({ text }) => text)
   }
 

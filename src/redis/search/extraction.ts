@@ -61,7 +61,7 @@ export function* extract(
     const values: FieldValues = { field, isMissing: texts.length === 0, texts: [], numbers: [], vectors: [] }
     if (document.type === 'json') yield* addJsonTexts(values, document, texts)
     else if (texts[0] !== undefined) addHashValue(values, texts[0])
-    if (endsStep(fields.push(values), undefined)) yield
+    if (endsStep(fields.push(values), texts[0])) yield
   }
   const { languageField, scoreField } = definition
   const language = languageField && (yield* propertyAt(document, languageField))

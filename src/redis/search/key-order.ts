@@ -1,6 +1,6 @@
 // The order of keys, which breaks all ties. Unlike the order of ids, it is the same on each replica.
 import type { Steps } from '../../base/util/index.ts'
-import { sortedIndexes } from './arrays.ts'
+import { indexesBy } from './arrays.ts'
 import type { Match } from './execution.ts'
 import type { Work } from './limits.ts'
 import type { Part } from './snapshot.ts'
@@ -62,7 +62,7 @@ function* orderOf({ part, docs }: PartMatches, work: Work): Steps<Int32Array> {
   if (keyRanks === undefined) {
     const compare = (one: number, other: number): number =>
       compareKeys(part, docs[one] as number, part, docs[other] as number, work)
-    return yield* sortedIndexes(docs.length, compare, work)
+    return yield* indexesBy(docs.length, compare, work)
   }
   // A rank and an index have 16 bits each, so one number holds both.
   const pairs = new Uint32Array(docs.length)

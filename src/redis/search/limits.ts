@@ -15,7 +15,7 @@ export const limits = {
   /** The words, tags and numbers of one document, and how many different words and tags it can have. */
   documentValueCount: 1_000_000,
   documentTermCount: 200_000,
-  /** The bytes of one word, tag or key. */
+  /** The bytes of one word, tag, key or parameter. */
   termBytes: 1_048_576,
   /** The bytes of a query, its clauses, and how deep they nest. */
   queryBytes: 1_048_576,

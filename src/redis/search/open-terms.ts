@@ -23,6 +23,8 @@ export interface OpenTerm {
 
 /** The estimated memory of a term, and of one of its items. */
 const [termBytes, itemBytes] = [300, 12]
+/** The copy of fewer items is quick to make again, and its arrays would take more memory than the items. */
+const keptItemCountMin = 64
 
 /** The dictionary of the segment that takes new documents. It is small, so it can consist of objects. */
 export class OpenTerms {
@@ -30,6 +32,8 @@ export class OpenTerms {
   /** The terms in the order of their arrival. */
   readonly texts: TextList = new TextList()
   readonly all: OpenTerm[] = []
+  /** The results of `postingsOf`. A query can name one term thousands of times, and must not copy its postings for each. */
+  readonly #copies = new Map<number, Postings>()
   readonly #byText = new StringMap<OpenTerm>()
   #postingCount = 0
   #positionCount = 0
@@ -97,10 +101,15 @@ export class OpenTerms {
   /** Returns a copy of the postings that a term has now. */
   postingsOf(index: number): Postings {
     const { items, postingCount } = this.all[index] as OpenTerm
+    const known = this.#copies.get(index)
+    if (known !== undefined && known.end + known.store.positionCount === items.length) return known
     const store = new PostingStore(postingCount, items.length - postingCount, this.#isWide)
     for (let at = 0; at < items.length; at += 1 + countOf(items[at] as number))
       store.add(items[at] as number, items, at + 1)
-    return { store, first: 0, end: postingCount }
+    if (items.length < keptItemCountMin) return { store, first: 0, end: postingCount }
+    const copy = { store, first: 0, end: postingCount }
+    this.#copies.set(index, copy)
+    return copy
   }
 
   /** See `SealedTerms.copyPostings`. */

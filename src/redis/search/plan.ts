@@ -1,6 +1,7 @@
 // Turns the clauses of a query into a plan for one snapshot: it looks the terms up, weighs them, and finds the vectors in range.
-import { type Steps, StringMap, sortInSteps, unreachable } from '../../base/util/index.ts'
+import { type Steps, StringMap, unreachable } from '../../base/util/index.ts'
 import { seededHashOf } from '../structures/index.ts'
+import { indexesBy } from './arrays.ts'
 import { expand } from './expansion.ts'
 import type { Language } from './languages.ts'
 import { beyondLimit, limits, lookupUnits, Refused, type Work } from './limits.ts'
@@ -180,6 +181,7 @@ export class Planner {
   ): Steps<Plan> {
     const { snapshot, work } = this.#context
     const found = new StringMap<number[]>()
+    const texts: string[] = []
     for (const part of snapshot.parts) {
       yield* expand(part, namespace, wording, work, (index) => {
         const text = part.terms.texts.at(index)
@@ -193,6 +195,7 @@ export class Planner {
             )
           indexes = snapshot.parts.map(() => -1)
           found.set(text, indexes)
+          texts.push(text)
         }
         indexes[part.number] = index
         work.add(2 * lookupUnits + text.length)
@@ -200,8 +203,18 @@ export class Planner {
     }
     const plans: Plan[] = []
     // The order of the terms is that of the sum of their scores, whose rounding must not depend on the segments.
-    const sorted = yield* sortInSteps([...found], (one, other) => (one[0] < other[0] ? -1 : 1))
-    for (const [text, indexes] of sorted) plans.push(yield* this.#weigh(text, indexes, weights, weight))
+    const order = yield* indexesBy(
+      texts.length,
+      (one, other) => {
+        work.add(8 + ((texts[one] as string).length >> 4))
+        return (texts[one] as string) < (texts[other] as string) ? -1 : 1
+      },
+      work,
+    )
+    for (const at of order) {
+      const text = texts[at] as string
+      plans.push(yield* this.#weigh(text, found.get(text) as number[], weights, weight))
+    }
     return union(plans)
   }
 

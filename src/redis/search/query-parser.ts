@@ -143,7 +143,10 @@ class QueryParser {
       clause = yield* next === '-' ? this.#negation(scope) : this.#optional(scope)
     } else {
       clause = number === undefined ? yield* stepsOf(this.#primary(scope)) : wordOf(exact(number), scope)
-      while (scanner.takesMatch(/=>\s*\{/y)) clause = this.#withAttributes(clause)
+      while (scanner.takesMatch(/=>\s*\{/y)) {
+        clause = this.#withAttributes(clause)
+        if (this.#countClause()) yield
+      }
     }
     this.#depth--
     return clause
@@ -189,7 +192,6 @@ class QueryParser {
 
   #wordText(): string {
     const text = this.#scanner.takesParameter() ?? this.#scanner.word()
-    if (text.length > limits.termBytes) throw beyondLimit('A word', limits.termBytes, 'bytes')
     this.#work.add(text.length)
     return foldCase(text)
   }

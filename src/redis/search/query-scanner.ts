@@ -94,6 +94,7 @@ export class QueryScanner {
     const name = this.word()
     const value = this.#parameters.get(name)
     if (value === undefined) throw new Refused(`No such parameter \`${shown(name)}\``)
+    if (value.length > limits.termBytes) throw beyondLimit('A parameter', limits.termBytes, 'bytes')
     return value
   }
 

@@ -1,7 +1,7 @@
 // Finds the first matches of a query in the order of their scores or of a property, and counts all. Keys break the ties.
 import type { Steps } from '../../base/util/index.ts'
 import { shown } from './arguments.ts'
-import { sortedIndexes } from './arrays.ts'
+import { indexesBy } from './arrays.ts'
 import type { Execution, Match } from './execution.ts'
 import { Hits } from './hits.ts'
 import { compareKeys } from './key-order.ts'
@@ -62,7 +62,7 @@ class Leaders {
   *sort(): Steps<void> {
     const { matches } = this
     const [compare, work] = [this.#compare, this.#work]
-    const order = yield* sortedIndexes(
+    const order = yield* indexesBy(
       matches.length,
       (one, other) => compare(matches[one] as Ranked, matches[other] as Ranked, work),
       work,

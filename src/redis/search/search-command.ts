@@ -4,7 +4,7 @@ import { formatDouble, type Reply } from '../codec/index.ts'
 import { Arguments, badArgument } from './arguments.ts'
 import type { Document, Reader } from './contract.ts'
 import { Execution } from './execution.ts'
-import { beyondLimit, limits, lookupUnits, Refused } from './limits.ts'
+import { beyondLimit, limits, lookupUnits, Refused, Work } from './limits.ts'
 import { allProperties, locate, propertyAt } from './properties.ts'
 import { type Order, type Ranked, rank } from './ranking.ts'
 import { Request, withTimeout } from './request.ts'
@@ -31,6 +31,8 @@ const flags = ['NOCONTENT', 'WITHSCORES', 'WITHSORTKEYS', 'WITHPAYLOADS']
 const distanceDigitCount = 12
 /** The estimated memory of an item of a reply, without its characters. */
 const itemBytes = 32
+/** The work of parsing one byte of a JSON path. */
+const pathByteUnits = 32
 
 export function* search(snapshot: Snapshot, texts: readonly string[], reader: Reader): Steps<Reply> {
   const args = new Arguments(texts)
@@ -47,7 +49,7 @@ export function* search(snapshot: Snapshot, texts: readonly string[], reader: Re
     if (flags.includes(args.peek())) options.flags.add(args.keyword('FT.SEARCH'))
     else if (args.takes('LIMIT')) readLimit(args, options)
     else if (args.takes('SORTBY')) options.order = readOrder(args)
-    else if (args.takes('RETURN')) options.returned = readReturned(args.list('RETURN'), snapshot)
+    else if (args.takes('RETURN')) options.returned = yield* readReturned(args.list('RETURN'), snapshot)
     else if (args.takes('FILTER')) request.readRange(args)
     else if (args.takes('GEOFILTER')) request.readCircle(args)
     else request.readOption(args)
@@ -69,14 +71,16 @@ function readOrder(args: Arguments): Order {
   return { property, isDescending: !args.takes('ASC') && args.takes('DESC') }
 }
 
-function readReturned(list: readonly string[], { definition }: Snapshot): Returned[] {
+function* readReturned(list: readonly string[], { definition }: Snapshot): Steps<Returned[]> {
   const args = new Arguments(list)
+  const work = new Work()
   const returned = new Map<string, Returned>()
   while (args.hasMore()) {
     const property = args.text('RETURN')
     const name = args.takes('AS') ? args.text('RETURN') : property
     if (name.length > limits.patternBytes) throw badArgument('RETURN', 'A name is too long')
     if (!returned.has(name)) returned.set(name, { property, name, location: locate(definition, property) })
+    if (work.spend(lookupUnits + pathByteUnits * property.length)) yield
   }
   return [...returned.values()]
 }

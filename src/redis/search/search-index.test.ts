@@ -6,6 +6,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { finish, SeededRandom, type Steps } from '../../base/util/index.ts'
 import { writeReply } from '../codec/index.ts'
 import { alterDefinition, type Definition, parseDefinition } from './index.ts'
+import { OpenTerms } from './open-terms.ts'
 
 const small = { openCount: 16, openBytes: 1e9, sealedCount: 512, sealedBytes: 1e9 }
 const facts = { name: 'i', builtShare: 1, cursorCount: 0 }
@@ -51,6 +52,22 @@ test('a merge that pauses within the postings of one word loses none', (t) => {
   for (const key of 'abcdefgh') keys.set(key, hashOf({ t: `${'x '.repeat(60_000)}${key}z` }))
   keys.settle()
   for (const key of 'abh') assert.deepEqual(keysOf(keys, `"x ${key}z"`), [1, key])
+})
+
+test('the open segment copies long postings once for all queries, and again when they have grown', () => {
+  const terms = new OpenTerms()
+  const term = terms.termOf('x')
+  for (let position = 0; position < 100; position++) terms.add(term, 0, 0, position)
+  assert.equal(terms.postingsOf(term.index), terms.postingsOf(term.index))
+  terms.add(term, 0, 0, 100)
+  assert.equal(terms.postingsOf(term.index).store.positionCount, 101)
+})
+
+test('a parameter has the limit of a tag', () => {
+  const args = ['@g:{$p}', 'DIALECT', '2', 'PARAMS', '2', 'p', 'x'.repeat(2 ** 20 + 1)]
+  assert.deepEqual(new IndexedKeys('SCHEMA g TAG').search(args), {
+    error: 'ERR A parameter can have at most 1048576 bytes',
+  })
 })
 
 test('a narrow range of a sealed segment has each document once', () => {

@@ -45,7 +45,14 @@ function foldAscii(byte: number): number {
 }
 
 export function withoutEscapes(text: string): string {
-  return text.includes('\\') ? text.replace(/\\(.)/gs, '$1') : text
+  if (!text.includes('\\')) return text
+  const bytes = new Uint8Array(text.length)
+  let size = 0
+  for (let at = 0; at < text.length; at++) {
+    if (text.charCodeAt(at) === backslash && at + 1 < text.length) at++
+    bytes[size++] = text.charCodeAt(at)
+  }
+  return latin1FromBytes(bytes.subarray(0, size))
 }
 
 /** Returns a string that keeps no longer one in memory. */
