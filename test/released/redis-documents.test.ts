@@ -1,5 +1,5 @@
-// The previous release cannot apply the effects of JSON documents, and knows no search indexes. So the first of each must wait for
-// the end of an upgrade.
+// The previous release cannot apply the effects of JSON documents, and knows no search indexes. So the first of each must
+// wait for the end of an upgrade.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { eventually, planCluster } from '../processes/harness.ts'

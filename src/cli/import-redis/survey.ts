@@ -76,7 +76,7 @@ export class Survey implements Visitor {
       case 'module':
         this.notes.add(
           item.name === searchModuleType
-            ? 'Search indexes are left out. Create those that FT._LIST names in Redis again with FT.CREATE: they then fill themselves.'
+            ? 'Search indexes are left out. FT._LIST in Redis names them: create them again with FT.CREATE.'
             : `Data of the module ${item.name} outside of keys is left out.`,
         )
         break

@@ -34,7 +34,7 @@ const simulatedStepCount = 16
 const longQueryCountMax = 4_096
 /** The work on a change begins after this time, so that the write is committed first, and later changes of its key join it. */
 const delayMs = 10
-/** Writers are slowed down while the backlog of an index needs more than `backlogMs` of work. No reply waits longer than `waitMs`. */
+/** While the backlog of an index needs more than `backlogMs` of work, the replies to its writers wait, for up to `waitMs`. */
 const backpressure = { backlogMs: 250, waitMs: 1_000, pollMs: 5 }
 /** The time of an update is averaged over about so many. */
 const averagedCount = 1_000

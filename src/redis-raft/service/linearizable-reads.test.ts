@@ -74,7 +74,10 @@ test('a follower runs each read whose reply follows from its keys, whatever the 
   assert.doesNotMatch(await story.end(atLeader(...data)), /(^| )-/)
   const [here = [], there = []] = [followerReads, leaderReads].map((text) => text.trim().split(/;\s*/))
   const names = new Set([...here, ...there].map((request) => request.split(' ')[0]))
-  const reads = commandTable.filter(({ kind, access }) => kind === 'data' && access === 'read')
+  // search.test.ts has the queries of indexes.
+  const reads = commandTable.filter(
+    ({ kind, access, isSearch }) => kind === 'data' && access === 'read' && !isSearch,
+  )
   assert.deepEqual(
     reads.map(({ lowerName }) => lowerName).filter((name) => !names.has(name)),
     [],

@@ -342,6 +342,11 @@ test('libraries find the modules and their settings, and what is left out is nam
   )
   assert.equal(await run('FT.CONFIG SET TIMEOUT 100', 'FT.CONFIG GET timeout'), '+OK *1 *2 TIMEOUT 100')
   assert.match(await run('FT.CONFIG SET DEFAULT_DIALECT 0'), /^-ERR .* between 1 and 4/)
+  await run('FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC', 'JSON.SET d $ {"n":7}')
+  await run('FT.CONFIG SET MAXSEARCHRESULTS 50', 'FT.CONFIG SET DEFAULT_DIALECT 3')
+  assert.equal(await run('FT.SEARCH i * LIMIT 0 51'), '-LIMIT exceeds maximum of 50')
+  const query = 'FT.SEARCH i * RETURN 1 n'
+  assert.equal(await run(query, `${query} DIALECT 2`), '*3 :1 d *2 n [7] *3 :1 d *2 n 7')
   assert.match(await run('FT.SUGADD k a 1'), /^-ERR unknown command 'FT.SUGADD': .* suggestions/)
 })
 

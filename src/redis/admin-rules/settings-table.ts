@@ -23,7 +23,6 @@ export interface Setting {
 }
 
 const int32Max = 2 ** 31 - 1
-const searchResultsMax = 1_000_000
 const percentileCountMax = 32
 /** The most entries that the slow log and the ACL log can be set to. Each entry of the slow log can take 5 KB. */
 const logSizeMax = 10_000
@@ -58,8 +57,8 @@ const effective: Readonly<Record<string, Setting>> = {
   'latency-tracking': yesOrNo('yes'),
   'latency-tracking-info-percentiles': { initial: '50 99 99.9', parse: parsePercentiles },
   'search-default-dialect': integer(1, 1, 4),
-  'search-max-aggregate-results': resultLimit(),
-  'search-max-search-results': resultLimit(),
+  'search-max-aggregate-results': resultLimit(2 ** 31),
+  'search-max-search-results': resultLimit(1_000_000),
   'search-timeout': integer(0),
 }
 
@@ -154,8 +153,8 @@ function integer(initial: number, min = 0, max = Number.MAX_SAFE_INTEGER): Setti
 }
 
 /** A limit for the results of a query. As in Redis, -1 stands for the highest one. */
-function resultLimit(): Setting {
-  const { initial, parse } = integer(searchResultsMax, 0, searchResultsMax)
+function resultLimit(max: number): Setting {
+  const { initial, parse } = integer(max, 0, max)
   return { initial, parse: (text) => (text === '-1' ? initial : (parse as Parser)(text)) }
 }
 

@@ -41,7 +41,7 @@ function scan(replica: Replica): string[] {
     .sort()
 }
 
-test('each reading has the documents of its own moment, during a build and whatever is written, undone or closed meanwhile', () => {
+test('each reading has the documents of its own moment, also during a build, and whatever is written or undone', () => {
   for (const seed of [1, 2, 3, 4]) {
     const [random, replica] = [new SeededRandom(seed), new Replica()]
     const key = (): string => `${random.pick(['d', 'd', 'd', 'x'])}${random.between(0, 60)}`

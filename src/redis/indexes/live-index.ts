@@ -139,7 +139,7 @@ export class LiveIndex {
     return reading
   }
 
-  /** Lets the build begin, if it still waits for this. Its vectors then take their places in the saved graphs, if there are any. */
+  /** Lets the build begin, if it still waits. With chunks, its vectors take their places in those saved graphs. */
   restoreGraphs(chunks: readonly Uint8Array[]): void {
     if (this.awaitsGraphs && chunks.length > 0) this.#restoring = this.engine.restoreGraphs(chunks)
     this.awaitsGraphs = false

@@ -142,7 +142,7 @@ function refusalOf(
   return backend.mayWrite() ? refusalOfPrefixes(call.client.login, request, 'write', prefixes) : notWritable
 }
 
-/** Deletes the documents that the index has now. Returns the error if it could not. With `keepsUp`, the index follows each step. */
+/** Deletes the documents that the index has now, or returns an error. With `keepsUp`, the index follows each step. */
 function* deleteDocuments(search: SearchCall, keepsUp: boolean): Steps<Refusal | undefined> {
   const found = yield* withView(search, function* (view, _, index) {
     return { index, keys: yield* view.keys({ mayRead: undefined }) }

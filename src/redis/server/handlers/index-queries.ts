@@ -7,6 +7,7 @@ import type { Reader, Refusal, View } from '../../search/index.ts'
 import type { Call, Context, SearchBackend } from '../clients/index.ts'
 import { isError, ok, type Request, syntaxError } from '../requests/index.ts'
 import { keyFilterOf, refusalOfPrefixes } from './index-access.ts'
+import { queryOf } from './search-config.ts'
 
 /** A request for a search index, and where it runs. */
 export interface SearchCall {
@@ -34,19 +35,22 @@ const noCursor: Refusal = {
   error: 'ERR Cursor not found. A cursor ends when it is idle, with its index, and when the leader changes',
 }
 
-export function searchIndex(search: SearchCall): Steps<Reply> {
-  return withView(search, (view, reader) => view.search(search.request.args.slice(2), reader))
+export function* searchIndex(search: SearchCall): Steps<Reply> {
+  const args = queryOf(search.call.client, search.request)
+  return 'error' in args ? args : yield* withView(search, (view, reader) => view.search(args, reader))
 }
 
 export function listTagValues(search: SearchCall): Steps<Reply> {
   return withView(search, (view, reader) => view.tagValues(search.request.args[2] as string, reader))
 }
 
-export function aggregate(search: SearchCall): Steps<Reply> {
+export function* aggregate(search: SearchCall): Steps<Reply> {
   const { call, request, backend, context } = search
   const { user, accessCount } = call.client.login
-  return withView(search, function* (view, reader, index): Steps<Reply> {
-    const result = yield* view.aggregate(request.args.slice(2), reader)
+  const args = queryOf(call.client, request)
+  if ('error' in args) return args
+  return yield* withView(search, function* (view, reader, index): Steps<Reply> {
+    const result = yield* view.aggregate(args, reader)
     if ('reply' in result) return result.reply
     if (context === 'lua') return { error: 'ERR A script cannot use a cursor' }
     const { cursor } = result
@@ -59,7 +63,7 @@ export function aggregate(search: SearchCall): Steps<Reply> {
   })
 }
 
-/** FT.INFO does not wait for a build, but shows its progress. Its figures cover all documents, so the user must be able to read all. */
+/** FT.INFO does not wait for a build. Its figures cover all documents, so the user must be allowed to read all. */
 export function describeIndex(search: SearchCall): Steps<Reply> {
   const { call, request, backend } = search
   return withView(
@@ -129,10 +133,9 @@ export function* withView<Result>(
   try {
     const view = reading.view ?? (yield* whenReady(search, index, reading))
     if ('error' in view) return view
-    const reader = {
+    const reader: Reader = {
       version: context === 'lua' ? call.scriptVersion : client.version,
       mayRead: keyFilterOf(client.login, request, index.engine.definition.prefixes),
-      defaults: client.server.admin.settings.current.search,
       load: reading.load,
       nowMs: () => time.monotonicMs(),
     }

@@ -1,6 +1,8 @@
 // What libraries ask about the modules for search and JSON: their versions, and the settings of FT.CONFIG.
 import type { Reply } from '../../codec/index.ts'
+import type { Refusal } from '../../search/index.ts'
 import { type Client, modeAt } from '../clients/index.ts'
+import type { Request } from '../requests/index.ts'
 
 import { setConfig } from './config-command.ts'
 import type { Subcommands } from './subcommands.ts'
@@ -35,6 +37,23 @@ export const searchConfigSubcommands: Subcommands = {
     if (setting !== undefined) return setConfig(client, [setting, value])
     return [{ error: `ERR FT.CONFIG has only the options ${[...settingOf.keys()].join(', ')}` }]
   },
+}
+
+/**
+ * Returns the query of an FT.SEARCH or FT.AGGREGATE with its options, or the error if its LIMIT is above the setting. The default
+ * options come first, so that those of the request replace them.
+ */
+export function queryOf({ server }: Client, { command, args }: Request): readonly string[] | Refusal {
+  const { dialect, timeoutMs, searchResultsMax, aggregateResultsMax } = server.admin.settings.current.search
+  const countMax = command.name === 'FT.SEARCH' ? searchResultsMax : aggregateResultsMax
+  const options = args.slice(3)
+  for (const [at, option] of options.entries()) {
+    if (option.length !== 5 || !/^limit$/i.test(option)) continue
+    const [offset, count] = [Number(options[at + 1]), Number(options[at + 2])]
+    if (offset >= 0 && count > countMax) return { error: `LIMIT exceeds maximum of ${countMax}` }
+    if (count >= 0 && offset > countMax) return { error: `OFFSET exceeds maximum of ${countMax}` }
+  }
+  return [args[2] as string, 'DIALECT', `${dialect}`, 'TIMEOUT', `${timeoutMs}`, ...options]
 }
 
 /** The modules that this client can use in database 0, which is where libraries expect them. */

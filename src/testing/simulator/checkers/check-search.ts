@@ -66,7 +66,8 @@ export function checkShopQuery(
   const found = query.rowsOf(reply).toSorted().join()
   const scanAt = (version: number): string => query.rowsIn(shopAt(version)).toSorted().join()
   for (let version = known; version <= sent; version++) if (found === scanAt(version)) return version
-  const facts = `${query.command.join(' ')} has found [${found}] between the versions ${known} and ${sent}; the first has [${scanAt(known)}]`
+  const expected = `version ${known} has [${scanAt(known)}], and the last one sent is ${sent}`
+  const facts = `${query.command.join(' ')} has found [${found}]: ${expected}`
   return { promise: searchPromises.scan, facts }
 }
 
