@@ -89,17 +89,27 @@ test('an abandoned change of the compatibility level does not undo a later one',
   const cluster = new WiredCluster(3, ['--listen-redis-urls='])
   const { scheduler, network } = cluster
   await cluster.startAll()
-  const [node, other] = [cluster.node(0), cluster.node(1)]
+  // The change goes to the leader, which proposes it again in the next term. A follower's lost message would only time out.
+  const node = present(
+    cluster.nodes.find(({ wired }) => wired?.node.group.isSettledLeader),
+    'one leads',
+  )
+  const others = cluster.nodes.filter((each) => each !== node)
+  const other = present(others[0], 'a majority is left')
   const set = (at: StoryNode, compatibility: string, guard?: WriteGuard): Promise<unknown> =>
     registryOf(at).run(
       { method: 'PUT', path: '/config', body: JSON.stringify({ compatibility }) },
       root,
       guard,
     )
-  network.partition([node.name], [other.name, cluster.node(2).name], 'both')
+  network.partition(
+    [node.name],
+    others.map(({ name }) => name),
+    'both',
+  )
   let hasLeft = false
   const guard = WriteGuard.ofCall(present(node.wired, 'it runs').platform.time, { hasLeft: () => hasLeft })
-  const refused = assert.rejects(set(node, 'NONE', guard))
+  const refused = assert.rejects(set(node, 'NONE', guard), /its client has given up/)
   await scheduler.run(4_000)
   hasLeft = true
   await scheduler.complete(set(other, 'FULL'))
