@@ -86,17 +86,20 @@ test('a SET does not outlast a partition that has hidden the close of its client
   assert.equal(await story.run(other, 'GET order'), 'paid')
 })
 
-test('a pop that has waited behind another one takes no job for a worker that has left', async () => {
+test('a pop that has waited behind a blocked request takes no job for a worker that has left', async () => {
   const story = await Story.begin()
   const [, follower, other] = story.roles
-  const worker = await story.end(story.cluster.connect(follower))
-  worker.halfCloses = true
-  assert.equal(await story.run(other, 'RPUSH jobs job'), ':1')
-  for (const key of ['empty', 'jobs']) worker.call(['BLPOP', key, '0'], 60_000).catch(ignore)
-  await story.pass(700)
-  worker.close('the worker ends')
-  await story.pass(3_000)
-  assert.equal(await story.run(other, 'LPOP jobs'), 'job')
+  // The close ends the connection at a blocked pop. A WAIT gets its reply, so only the write guard stops the pop behind it.
+  for (const blocked of ['BLPOP empty 0', 'WAIT 5 0']) {
+    const worker = await story.end(story.cluster.connect(follower))
+    worker.halfCloses = true
+    assert.equal(await story.run(other, 'RPUSH jobs job'), ':1')
+    for (const command of [blocked, 'BLPOP jobs 0']) worker.call(command.split(' '), 60_000).catch(ignore)
+    await story.pass(700)
+    worker.close('the worker ends')
+    await story.pass(3_000)
+    assert.equal(await story.run(other, 'LPOP jobs'), 'job', blocked)
+  }
 })
 
 test('a worker that was blocked before a partition takes no job while its close may be hidden', async () => {
