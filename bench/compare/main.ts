@@ -10,6 +10,7 @@ import { describeCommit, describeMachine, run } from '../machine.ts'
 import { versionOf } from '../parts.ts'
 import { storeResult } from '../result-file.ts'
 import { Rounds } from '../rounds.ts'
+import { hnswlibVersion, rediSearchModule } from '../search-inputs.ts'
 import { etcdSuites } from './etcd.ts'
 import { jobSuite } from './jobs.ts'
 import { kafkaSuites } from './kafka.ts'
@@ -18,6 +19,9 @@ import { redisSuites } from './redis.ts'
 import { redisCommandSuites } from './redis-commands.ts'
 import { redisDataSuites } from './redis-data.ts'
 import { chartOfRows, type Row, tableOfMeans, tableOfRows } from './report.ts'
+import { jsonSuite } from './search-json.ts'
+import { textSuite } from './search-text.ts'
+import { vectorSuite } from './search-vectors.ts'
 import { splitSuite } from './splits.ts'
 import { measureSuite, type Plan, type Suite } from './suite.ts'
 
@@ -35,6 +39,7 @@ const usage = `npm run bench -- [options]
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
   --parts PARTS          instead, etcd in depth: see --parts all --help
 Needs h2load, Java 25, Maven, and Redis 7.0 or later. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+The search rows need Debian and Python 3.14. Their first run fetches texts, a model and peers.
 KAFKA_VERSION chooses another Kafka than ${kafkaVersion}.
 The servers store their data under TMPDIR, which must be on a disk.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
@@ -118,6 +123,9 @@ function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments)
     mixedSuite(plan, true),
     splitSuite(plan),
     jobSuite(plan),
+    jsonSuite(plan),
+    textSuite(plan),
+    vectorSuite(plan),
   ]
   const names = (word: string, id: string): boolean => `${id}-`.startsWith(`${word}-`)
   for (const word of wanted) {
@@ -169,7 +177,10 @@ async function findPeers(
     Object.assign(versions, { java: versionAt('java').split('\n')[0], kafka: kafkaVersion })
     kafkaClassPath()
   }
-  if (needs('redis') || needs('jobs')) {
+  const has = (prefix: string): boolean => ids.some((id) => id.startsWith(prefix))
+  if (has('search-text')) versions.redisearch = rediSearchModule().version
+  if (has('search-vectors')) versions.hnswlib = hnswlibVersion
+  if (needs('redis') || needs('jobs') || has('search')) {
     for (const tool of ['redis-benchmark', 'redis-cli']) versionAt(tool)
     versions.redis = versionAt('redis-server')
   }

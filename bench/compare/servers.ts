@@ -97,14 +97,19 @@ async function hasRedisMoved(node: ProcessNode): Promise<true | undefined> {
 }
 
 /** The first node is the primary. All sync each write, but the primary does not wait for its replicas. */
-export async function startRedis(size: number): Promise<ProcessCluster> {
+export async function startRedis(size: number, extraFlags: readonly string[] = []): Promise<ProcessCluster> {
   const ports = await freePorts(size)
   const root = mkdtempSync(join(tmpdir(), 'bench-redis-'))
   const nodes = ports.map((port, i) => {
     const directory = mkdtempSync(join(root, 'node-'))
     const flags = ['--bind', host, '--port', `${port}`, '--dir', directory, '--save', '', ...syncAlways]
     const role = i === 0 ? ['--repl-diskless-sync-delay', '0'] : ['--replicaof', host, `${ports[0]}`]
-    return nodeOfCommand(`redis ${i + 1}`, `${host}:${port}`, directory, ['redis-server', ...flags, ...role])
+    return nodeOfCommand(`redis ${i + 1}`, `${host}:${port}`, directory, [
+      'redis-server',
+      ...flags,
+      ...role,
+      ...extraFlags,
+    ])
   })
   const cluster = new ProcessCluster(nodes, root)
   await orStop(cluster, async () => {
