@@ -130,7 +130,8 @@ test('pure modules know no world and no waiting; async modules know no world', (
     if (kind === undefined || kind === 'platform') continue
     checked++
     for (const specifier of specifiersOf(textOf(path), path)) {
-      if (!specifier.startsWith('.') && !excepted(path, specifier))
+      // The exception for a scoped package covers its subpaths.
+      if (!specifier.startsWith('.') && !excepted(path, /^@[^/]+\/[^/]+/.exec(specifier)?.[0] ?? specifier))
         errors.push(`${path}: ${kind} module imports ${specifier}`)
     }
     const rules = kind === 'pure' ? [...worldRules, ...asyncRules] : worldRules

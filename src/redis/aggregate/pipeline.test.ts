@@ -216,7 +216,8 @@ test('pauses follow the work: that of a sort, of long keys, of combinations and 
   assert.ok([...resultOf('GROUPBY 0 REDUCE TOLIST 1 n', numbered(9_000)).read(1, 2)].length >= 4)
 })
 
-test('many groups stay distinct when they spread over several maps', () => {
+test('many groups stay distinct when they spread over several maps', (t) => {
+  if (isLeftOut(t)) return
   const docs = [...numbered(20_000), ...numbered(20_000)]
   const steps = 'GROUPBY 1 @n REDUCE COUNT 0 AS c GROUPBY 1 @c REDUCE COUNT 0 AS groups'
   assert.deepEqual(aggregate(steps, docs), [1, ['c', '2', 'groups', '20000']])

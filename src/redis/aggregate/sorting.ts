@@ -47,8 +47,8 @@ export function orderBy(keys: readonly SortSlot[], budget: Budget): RowOrder {
 }
 
 /**
- * Returns the numbers below `count` in the order of `compare`. It asks `isPauseDue` after each move. It merges two runs as soon as
- * both exist, while their items are in the processor's cache, and it moves no object that the garbage collector would follow.
+ * Returns the numbers below `count` in the order of `compare`, and asks `isPauseDue` after each move. It merges two runs as soon
+ * as both exist, while their items are in the processor's cache. It moves no object that the garbage collector would follow.
  */
 export function* sortedIndexes(
   count: number,

@@ -11,7 +11,7 @@ import {
 import type { Reply } from '../codec/index.ts'
 import { Arguments } from './arguments.ts'
 import type { Cursor, Reader } from './contract.ts'
-import { Execution, type Match } from './execution.ts'
+import { Execution } from './execution.ts'
 import { Hits } from './hits.ts'
 import { inKeyOrder, type PartMatches } from './key-order.ts'
 import { accepted, beyondLimit, limits, orRefusal, refusalOf } from './limits.ts'
@@ -19,7 +19,7 @@ import { allProperties, locate, operandAt } from './properties.ts'
 import { columnValue, loadSortValue } from './ranking.ts'
 import { Request, withTimeout } from './request.ts'
 import type { Field, Location } from './schema.ts'
-import type { Snapshot } from './snapshot.ts'
+import type { Match, Snapshot } from './snapshot.ts'
 
 interface CursorOptions {
   count: number

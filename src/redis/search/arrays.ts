@@ -112,9 +112,12 @@ export class TextList {
   /** Returns the first index from `first` on whose text begins with `prefix`, or `end`. */
   findPrefix(prefix: string, first: number, end: number): number {
     const { bytes, offsets } = this
+    if (prefix === '') return first
+    const firstByte = prefix.charCodeAt(0)
     for (let index = first; index < end; index++) {
       const start = offsets[index] as number
-      let shared = 0
+      if (bytes[start] !== firstByte) continue
+      let shared = 1
       while (shared < prefix.length && bytes[start + shared] === prefix.charCodeAt(shared)) shared++
       if (shared === prefix.length && start + shared <= (offsets[index + 1] as number)) return index
     }

@@ -15,15 +15,8 @@ import { type VectorQuery, withProximity } from './query.ts'
 import { parseQuery } from './query-parser.ts'
 import type { Request } from './request.ts'
 import { noScorer, type Scorer, scorerNamed } from './scorers.ts'
-import { isVisible, type Part, partWithId, type Snapshot } from './snapshot.ts'
+import { isVisible, type Match, type Part, partWithId, type Snapshot } from './snapshot.ts'
 import { firstWord } from './terms.ts'
-
-/** A matching document. */
-export interface Match {
-  readonly part: Part
-  readonly doc: number
-  readonly score: number
-}
 
 /** A filter that leaves at most this many documents, or this share of them, makes KNN measure each instead of using the graph. */
 const measured = { countMax: 2_000, shareMax: 0.05 }

@@ -7,7 +7,7 @@ const spareSums: Sums[] = []
 
 /** Rounding up lets a list serve a segment that grows. */
 function roomFor(count: number): number {
-  return 2 ** Math.ceil(Math.log2(count + 1))
+  return 1 << (32 - Math.clz32(count))
 }
 
 /** Ascending docs with their scores. */

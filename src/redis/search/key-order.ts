@@ -1,9 +1,8 @@
 // The order of keys, which breaks all ties. Unlike the order of ids, it is the same on each replica.
 import type { Steps } from '../../base/util/index.ts'
 import { indexesBy } from './arrays.ts'
-import type { Match } from './execution.ts'
 import type { Work } from './limits.ts'
-import type { Part } from './snapshot.ts'
+import type { Match, Part } from './snapshot.ts'
 
 /** Some docs of a part. Without `scores`, each has the score 0. */
 export interface PartMatches {

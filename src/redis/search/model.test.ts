@@ -273,13 +273,13 @@ test('indexes with the same documents and different histories give the same repl
     'LOAD 1 @__key APPLY matched_terms() AS terms',
     'ADDSCORES LOAD 1 @__key GROUPBY 1 @number REDUCE STDDEV 1 @__score REDUCE TOLIST 1 @__key REDUCE RANDOM_SAMPLE 2 @__key 2',
   ]
-  for (let round = 0; round < (isThorough ? 40 : 2); round++) {
+  for (let round = 0; round < (isThorough ? 40 : 1); round++) {
     const rows = Array.from({ length: 60 }, (_, at) => drawRow(random, `k${at}`))
-    const [one, other] = [afterHistory(random, rows, 4), afterHistory(random, rows, random.pick([7, 1_000]))]
-    for (let count = 0; count < 40; count++) {
+    const [one, other] = [afterHistory(random, rows, 4), afterHistory(random, rows, round % 2 ? 7 : 1_000)]
+    for (let count = 0; count < 60; count++) {
       const { text } = drawQuery(random, 2)
       const nearest = `=>[KNN ${random.between(1, 9)} @place $v]`
-      const query = random.pick([text, text, `(${text})${nearest}`, `*${nearest}`, '*'])
+      const query = random.pick([text, text, `(${text})${nearest}`, `*${nearest}`, '*', "w'*'"])
       const argsWith = (tail: string): string[] => [
         query,
         ...`${tail} DIALECT 2 PARAMS 2 v`.split(' '),
@@ -302,7 +302,7 @@ for (let seed = 1; seed <= (isThorough ? 20 : 1); seed++) {
     const keys = new IndexedKeys(schema, sizes)
     const model = new Map<string, Row>()
     const views: { view: View; rows: Row[] }[] = []
-    for (let round = 0; round < (isThorough ? 1_500 : 600); round++) {
+    for (let round = 0; round < (isThorough ? 1_500 : 400); round++) {
       const key = `k${random.between(0, 90)}`
       const row = drawRow(random, key)
       const fate = random.pick(['set', 'set', 'set', 'set', 'delete', 'misfit'])

@@ -2,13 +2,13 @@
 import type { Steps } from '../../base/util/index.ts'
 import { shown } from './arguments.ts'
 import { indexesBy } from './arrays.ts'
-import type { Execution, Match } from './execution.ts'
+import type { Execution } from './execution.ts'
 import { Hits } from './hits.ts'
 import { compareKeys } from './key-order.ts'
 import { beyondLimit, limits, lookupUnits, Refused, type Work } from './limits.ts'
 import { propertyAt } from './properties.ts'
 import { type Field, sortsFolded } from './schema.ts'
-import type { Part } from './snapshot.ts'
+import type { Match, Part } from './snapshot.ts'
 import { foldCase } from './words.ts'
 
 export type SortValue = number | string | undefined

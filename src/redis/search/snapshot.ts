@@ -12,6 +12,13 @@ export interface Part extends Segment {
   readonly hasDeleted: boolean
 }
 
+/** A matching document. */
+export interface Match {
+  readonly part: Part
+  readonly doc: number
+  readonly score: number
+}
+
 export interface Failures {
   readonly count: number
   readonly lastError: string
