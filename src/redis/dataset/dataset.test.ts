@@ -425,4 +425,7 @@ test('a key counts as expired from its own expiry or that of a field on, whateve
   assert.deepEqual([1_000_009, 1_000_010, 1_000_020].map(expiredAt), [[], ['string'], ['string', 'hash']])
   const onlyField = play('HSET hash a 1\nHPEXPIREAT hash 1000030 FIELDS 1 a').dataset
   assert.equal(onlyField.hasExpiredAny(0, ['none', 'hash'], 1_000_030), true)
+  // A follower checks the keys of a read only if the database has something that has expired.
+  assert.deepEqual([dataset.hasExpired(0, 1_000_009), dataset.hasExpired(0, 1_000_010)], [false, true])
+  assert.deepEqual([onlyField.hasExpired(0, 1_000_029), onlyField.hasExpired(0, 1_000_030)], [false, true])
 })
