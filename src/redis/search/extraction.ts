@@ -129,7 +129,10 @@ function* addJsonTexts(values: FieldValues, document: Document, texts: readonly 
     if (first.length > parsedBytesMax || field.vector !== undefined)
       items = yield* textsAt(document, locationOf(`${field.identifier}[*]`, true))
     else {
-      for (const item of JSON.parse(first) as unknown[]) addJsonValue(values, item)
+      for (const [at, item] of (JSON.parse(first) as unknown[]).entries()) {
+        addJsonValue(values, item)
+        if (endsStep(at + 1, undefined)) yield
+      }
       return
     }
   }
