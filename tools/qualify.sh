@@ -30,6 +30,7 @@ streams          shared  2400  stream workers at Quorate and Kafka while workers
 run-command      shared  1800  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
 redis-failover   shared  2400  BullMQ while the leader is killed, paused and cut off; also through the Sentinel port
 redis-apps       shared  1800  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
+redis-search     shared  1800  LangGraph, RedisVL and redis-om on three nodes, while the leader is killed
 redis-sentinel   shared  1800  six Sentinel clients with TLS and users, while each node is killed
 redis-shards     shared  1800  clients of Redis Cluster and BullMQ while shards split and move
 redis-compare    shared  1800  commands and scripts with the replies of Redis
@@ -171,6 +172,16 @@ suite_with_job_queues() {
   need_debian ruby-sidekiq
   cached celery-5.7.0-rq-3.1.0-django-6.1.4 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==6.1.4 --target
   PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-6.1.4 suite "$1"
+}
+
+# These releases do not install on Python 3.15, for which orjson has no build.
+stage_redis_search() {
+  local libraries=langgraph-1.3.7-redis-0.5.2-redisvl-0.30.0-om-1.2.0
+  need_redis
+  export PYTHON=python3.14
+  cached "$libraries" "$PYTHON" -m pip install -q --root-user-action=ignore \
+    langgraph==1.3.7 langgraph-checkpoint-redis==0.5.2 redisvl==0.30.0 redis-om==1.2.0 --target
+  PYTHONPATH=$tools/$libraries suite test/clients/redis/search.ts
 }
 
 stage_redis_failover() {
