@@ -3,7 +3,7 @@ import { noCell } from '../cells/index.ts'
 import type { Coverage, Document } from '../search/index.ts'
 import { Collection } from './collection.ts'
 import type { Database } from './database.ts'
-import type { EffectKind } from './effects.ts'
+import { PrefixListeners } from './prefix-listeners.ts'
 import type { SmallCollection } from './small-collection.ts'
 import type { State } from './state.ts'
 
@@ -58,7 +58,7 @@ export class FollowedKeys {
     this.#changed = options.changed
     this.#copiedBytesMax = options.copiedBytesMax
     this.#database.hold()
-    state.beforeChange.add(this.#beforeChange)
+    PrefixListeners.of(state, this.#database).add(this.#coverage.prefixes, this.#beforeChange)
   }
 
   /** False once a flush, a swap or a snapshot has replaced the database. The keys are then still those of the old one. */
@@ -114,7 +114,7 @@ export class FollowedKeys {
 
   close(): void {
     assert(this.#pins.length === 0, 'keys are followed as long as they have a pin')
-    this.#state.beforeChange.delete(this.#beforeChange)
+    PrefixListeners.of(this.#state, this.#database).delete(this.#coverage.prefixes, this.#beforeChange)
     this.#database.release()
   }
 
@@ -143,9 +143,7 @@ export class FollowedKeys {
     return collection?.type === this.#coverage.on ? collection : undefined
   }
 
-  readonly #beforeChange = (database: Database, key: string, kind: EffectKind): void => {
-    if (database !== this.#database || kind === 'expiry' || kind === 'fieldExpiry' || !this.covers(key))
-      return
+  readonly #beforeChange = (key: string): void => {
     if (this.#pins.length > 0) this.#copy(key)
     this.#changed(key)
   }

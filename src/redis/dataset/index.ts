@@ -19,7 +19,7 @@
  * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.
  *
  * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `packed-changes`, `sealed-effects`,
- * `dataset-keyspace`, `dataset`, `renames`, `frozen-dataset`, `followed-keys`.
+ * `dataset-keyspace`, `dataset`, `renames`, `frozen-dataset`, `prefix-listeners`, `followed-keys`.
  * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
  * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
  * Trims: `survivors`.

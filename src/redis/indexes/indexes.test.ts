@@ -143,3 +143,20 @@ test('cursors have limits for each user and for their bytes', () => {
   )
   assert.equal(typeof add('ann', 4_000, 101), 'number')
 })
+
+test('a change reaches each open index that has a prefix of its key, and no other', () => {
+  const replica = new Replica()
+  const prefixLists = [[''], ['a'], ['ab'], ['ab'], ['b', 'abc', 'b'], ['abcd'], ['ac']]
+  const reached = new Set<number>()
+  const followed = prefixLists.map((prefixes, at) =>
+    replica.dataset.follow(0, { on: 'hash', prefixes, args: [] }, () => reached.add(at)),
+  )
+  const reachedBy = (key: string): number[] => {
+    reached.clear()
+    replica.run(`HINCRBY ${key} n 1`)
+    return [...reached].sort()
+  }
+  assert.deepEqual(['abc', 'a', 'ba', 'c'].map(reachedBy), [[0, 1, 2, 3, 4], [0, 1], [0, 4], [0]])
+  for (const at of [0, 2, 4]) followed[at]?.close()
+  assert.deepEqual(['abc', 'ac', 'ba'].map(reachedBy), [[1, 3], [1, 6], []])
+})
