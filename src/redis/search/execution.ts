@@ -22,6 +22,9 @@ import { firstWord } from './terms.ts'
 const measured = { countMax: 2_000, shareMax: 0.05 }
 const readCheckUnits = 2 * lookupUnits
 
+/** The greatest relative gap between two normal numbers of single precision. */
+const singleEpsilon = 2 ** -23
+
 export class Execution {
   readonly snapshot: Snapshot
   readonly reader: Reader
@@ -107,7 +110,11 @@ export class Execution {
   *#within(query: VectorQuery, radius: number): Steps<Selection> {
     const index = present(this.snapshot.vectors.get(query.field.number), 'a VECTOR field has an index')
     const options = { ...optionsOf(query), accepts: this.#accepting(() => true) }
-    return yield* this.#selectionOf(query, yield* this.#metered(index.within(query.vector, radius, options)))
+    // The search goes a little further, because a distance just beyond the radius can be rounded to it.
+    const distanceMax = rounded(query, radius)
+    const wider = distanceMax * (1 + Math.sign(distanceMax) * singleEpsilon)
+    const found = yield* this.#metered(index.within(query.vector, wider, options))
+    return yield* this.#selectionOf(query, found, distanceMax)
   }
 
   *#nearest(query: VectorQuery, count: number): Steps<Selection> {
@@ -213,11 +220,14 @@ export class Execution {
     }
   }
 
-  *#selectionOf({ alias }: VectorQuery, { ids, distances }: Neighbors): Steps<Selection> {
+  *#selectionOf(query: VectorQuery, { ids, distances }: Neighbors, distanceMax = Infinity): Steps<Selection> {
+    const { alias } = query
     const selection: Selection = []
     for (let at = 0; at < ids.length; at++) {
       const part = partWithId(this.snapshot, ids[at] as number) as Part
-      select(selection, part, part.documents.findId(ids[at] as number), distances[at] as number)
+      const distance = rounded(query, distances[at] as number)
+      if (distance > distanceMax) break
+      select(selection, part, part.documents.findId(ids[at] as number), distance)
       if (this.work.spend(lookupUnits)) yield
     }
     if (alias === undefined) return selection
@@ -287,4 +297,9 @@ function optionsOf({ efRuntime, epsilon, isExact }: VectorQuery): QueryOptions {
 function* idsOf(parts: readonly Part[], lists: readonly Uint16Array[]): Iterator<number> {
   for (const { number, documents } of parts)
     for (const doc of lists[number] as Uint16Array) yield documents.ids[doc] as number
+}
+
+/** As in Redis, a distance has single precision unless the field has FLOAT64. Libraries rely on that when they compare it. */
+function rounded({ field }: VectorQuery, distance: number): number {
+  return field.vector?.type === 'FLOAT64' ? distance : Math.fround(distance)
 }

@@ -9,10 +9,13 @@ export const defaultStopWords: readonly string[] = [
 
 const [backslash, space] = [0x5c, 0x20]
 /** The bits of a byte's class. A byte without any separates words. */
-const [inWord, needsFolding] = [1, 2]
+const [inWord, needsFolding, isDropped] = [1, 2, 4]
+/** The control characters except for the tab. */
+const dropped = /[^\t -~\x80-\xff]/g
 const classes = Uint8Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
   if (/[a-z0-9_]/.test(character)) return inWord
+  if (character.search(dropped) === 0) return isDropped
   return /[A-Z\x80-\xff]/.test(character) ? inWord | needsFolding : 0
 })
 const beyondAscii = /[\x80-\xff]/
@@ -22,7 +25,7 @@ const skippedBytesMax = 4_096
 const copiedSliceSizeMax = 12
 
 export function isWordByte(byte: number): boolean {
-  return (classes[byte] ?? 0) !== 0
+  return ((classes[byte] ?? 0) & inWord) !== 0
 }
 
 /** Applies a function for Unicode text to UTF-8. Returns undefined for invalid UTF-8. */
@@ -60,7 +63,10 @@ export function ownCopy(text: string): string {
   return text.length <= copiedSliceSizeMax ? text : latin1FromBytes(bytesFromLatin1(text))
 }
 
-/** Reads the words of a text, in lower case. Punctuation and white space separate them, unless a backslash precedes it. */
+/**
+ * Reads the words of a text, in lower case. Punctuation, spaces and tabs separate them, unless a backslash precedes them. As in
+ * Redis, any other control character is dropped, so a line break alone joins two words. RedisVL builds its phrases by that rule.
+ */
 export class WordReader {
   /** The offset of the first byte that has not been read. */
   at = 0
@@ -75,7 +81,7 @@ export class WordReader {
     const text = this.#text
     let first = this.at
     const skipEnd = Math.min(text.length, first + skippedBytesMax)
-    while (first < skipEnd && classes[text.charCodeAt(first)] === 0 && !isEscapeAt(text, first)) first++
+    while (first < skipEnd && !isWordByte(text.charCodeAt(first)) && !isEscapeAt(text, first)) first++
     this.at = first
     if (first === skipEnd) return first === text.length ? undefined : ''
     const readEnd = Math.min(text.length, first + limits.termBytes + 1)
@@ -92,7 +98,8 @@ export class WordReader {
     }
     if (end - first > limits.termBytes) throw beyondLimit('A word', limits.termBytes, 'bytes')
     this.at = end
-    const word = text.slice(first, end)
+    const whole = text.slice(first, end)
+    const word = (seen & isDropped) === 0 ? whole : whole.replace(dropped, '')
     if (hasEscapes) return foldCase(withoutEscapes(word))
     return seen === inWord ? word : foldCase(word)
   }
