@@ -35,7 +35,6 @@
 export {
   type ElementType,
   elementTypes,
-  type HnswOptions,
   hnswDefaults,
   type Metric,
   metrics,
@@ -46,8 +45,6 @@ export {
   type Vector,
   type VectorIndex,
   type VectorOptions,
-  type VectorShape,
-  type VectorStatistics,
   vectorLimits,
 } from './contract.ts'
 export { blobSizeOf, vectorFromBlob, vectorFromNumbers } from './elements.ts'

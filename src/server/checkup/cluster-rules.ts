@@ -59,7 +59,8 @@ function* aboutGroups({ placement: { isActive, groups } }: Checkup): Iterable<Fi
       check: 'group-offline',
       nodes: [],
       problem: `${groupsText(leaderless.length, groups.length)} no leader or majority, so their data takes no writes.`,
-      remedy: 'Start the nodes that are down, or wait if all run: a new group first elects a leader. See "quorate members".',
+      remedy:
+        'Start the nodes that are down, or wait if all run: a new group first elects a leader. See "quorate members".',
     }
   const lacking = groups.filter(({ copies, liveCopies }) => liveCopies < copies)
   if (lacking.length > 0)
