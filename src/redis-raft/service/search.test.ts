@@ -47,6 +47,19 @@ test('a query at any node sees the writes before it, and a follower runs it on i
   assert.equal(routesOf(follower).forwarder.count, forwardedCount)
 })
 
+test('a missing index or cursor gets the exact error of Redis 7.4, which libraries compare', async () => {
+  const story = await storyWith(create)
+  for (const [error, ...lines] of [
+    ['Unknown Index name', 'FT.DROPINDEX x', 'FT.DROPINDEX x DD', 'FT.TAGVALS x t'],
+    ['Unknown index name', 'FT.INFO x', 'FT.ALTER x SCHEMA ADD u TAG'],
+    ['Unknown index name (or name is an alias itself)', 'FT.ALIASADD a x', 'FT.ALIASUPDATE a x'],
+    ['x: no such index', 'FT.SEARCH x *', 'FT.AGGREGATE x *'],
+    ['Cursor not found', 'FT.CURSOR READ i 1', 'FT.CURSOR READ x 1'],
+    ['Cursor does not exist', 'FT.CURSOR DEL i 1'],
+  ])
+    for (const line of lines) assert.equal(await story.run(story.roles[1], line), `-${error}`, line)
+})
+
 test('indexes and aliases belong to their database, and end with a flush', async () => {
   const story = await storyWith(
     create,
@@ -57,11 +70,11 @@ test('indexes and aliases belong to their database, and end with a flush', async
     'HSET d2 n 2',
   )
   const run = (...lines: string[]): Promise<string> => story.run(story.roles[1], ...lines)
-  assert.match(await run(create, 'FT.ALIASADD a i'), /^-ERR Index already exists -ERR Alias already exists$/)
+  assert.match(await run(create, 'FT.ALIASADD a i'), /^-Index already exists -Alias already exists$/)
   assert.equal(await run('FT.ALTER a SCHEMA ADD u TAG', 'FT.SEARCH a @u:{x} NOCONTENT'), '+OK *2 :1 d1')
-  assert.equal(await run('FT.ALIASUPDATE b i', 'FT.ALIASDEL a', 'FT.INFO a'), '+OK +OK -ERR a: no such index')
+  assert.equal(await run('FT.ALIASUPDATE b i', 'FT.ALIASDEL a', 'FT.INFO a'), '+OK +OK -Unknown index name')
   assert.equal(await run('SWAPDB 0 1', all, 'SELECT 1', all), '+OK *2 :1 d2 +OK *2 :1 d1')
-  assert.equal(await run('FLUSHDB', 'FT._LIST', 'FT.ALIASDEL b'), '+OK *0 -ERR Alias does not exist')
+  assert.equal(await run('FLUSHDB', 'FT._LIST', 'FT.ALIASDEL b'), '+OK *0 -Alias does not exist')
   assert.equal(await run('SELECT 1', 'FT._LIST', 'FT.DROPINDEX i', 'DBSIZE'), '+OK *1 i +OK :1')
   await story.pass(1_000)
   for (const node of story.roles) assert.equal(routesOf(node).indexWork?.indexes.count, 0)
@@ -197,14 +210,14 @@ test('a cursor can be read at any node, and ends when it is idle, with its index
   assert.match(await story.run(one, `FT.CURSOR READ i ${first} COUNT 5`), /n 3 \*2 n 4 :0$/)
   assert.equal(await story.run(one, `FT.CURSOR DEL i ${deleted}`), '+OK')
   await story.pass(1_000)
-  for (const id of [first, idle, deleted]) assert.match(await read(id), /^-ERR Cursor not found/)
+  for (const id of [first, idle, deleted]) assert.match(await read(id), /^-Cursor not found/)
   const dropped = await open()
   await story.run(leader, 'FT.DROPINDEX i', create)
-  assert.match(await read(dropped), /^-ERR Cursor not found/)
+  assert.match(await read(dropped), /^-Cursor not found/)
   const lost = await open()
   story.isolate(leader)
   assert.match(await read(lost), /^-ERR The leader has changed or did not respond/)
-  assert.match(await read(lost), /^-ERR Cursor not found/)
+  assert.match(await read(lost), /^-Cursor not found/)
 })
 
 test('a user sees only the documents that it may read, and changes only an index whose keys it may write', async () => {
@@ -242,7 +255,7 @@ test('a user sees only the documents that it may read, and changes only an index
     ] as const)
       assert.match(await as(user, line), /^-NOPERM/)
     const id = cursorIn(await story.cluster.run(node, 'AUTH bob pw', cursor))
-    assert.match(await as('ann', `FT.CURSOR READ i ${id}`), /^-ERR Cursor not found/)
+    assert.match(await as('ann', `FT.CURSOR READ i ${id}`), /^-Cursor not found/)
   }
   const id = cursorIn(await story.cluster.run(story.roles[0], 'AUTH bob pw', cursor))
   await story.run(story.roles[0], 'AUTH root secret', 'ACL SETUSER bob resetkeys ~d1')

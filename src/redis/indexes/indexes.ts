@@ -21,9 +21,21 @@ export function search(): ReturnType<typeof loadSearch> {
   return loaded
 }
 
-/** Libraries recognize a missing index by the words "no such index". */
-export function noSuchIndex(name: string): Refusal {
-  return { error: `ERR ${name.slice(0, 128)}: no such index` }
+/** Returns the error of a command for a missing index. It has the exact text of Redis 7.4, because libraries compare it. */
+export function noSuchIndex(name: string, command?: string): Refusal {
+  switch (command) {
+    case 'FT.DROPINDEX':
+    case 'FT.TAGVALS':
+      return { error: 'Unknown Index name' }
+    case 'FT.INFO':
+    case 'FT.ALTER':
+      return { error: 'Unknown index name' }
+    case 'FT.ALIASADD':
+    case 'FT.ALIASUPDATE':
+      return { error: 'Unknown index name (or name is an alias itself)' }
+    default:
+      return { error: `${name.slice(0, 128)}: no such index` }
+  }
 }
 
 /** The indexes of one replica. They follow the definitions in its system database, whatever has changed those. */
@@ -68,9 +80,9 @@ export class Indexes {
   }
 
   /** Returns the index with this name or alias, as the definitions have it now. It may still need its build. */
-  find(database: number, nameOrAlias: string): LiveIndex | Refusal {
+  find(database: number, nameOrAlias: string, command?: string): LiveIndex | Refusal {
     const stored = this.definitionsOf(database).find(nameOrAlias)
-    return stored === undefined ? noSuchIndex(nameOrAlias) : this.#open(database, stored)
+    return stored === undefined ? noSuchIndex(nameOrAlias, command) : this.#open(database, stored)
   }
 
   /** Opens and closes indexes until they are those of the definitions. It costs little if nothing has changed. */

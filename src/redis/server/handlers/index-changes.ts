@@ -35,7 +35,7 @@ export function* createIndex(search: SearchCall): Steps<Reply> {
   const exists = definitionsOf(search).get(name) !== undefined
   return (
     refusalOf(search, definition) ??
-    (exists ? { error: 'ERR Index already exists' } : yield* store(search, name, definition))
+    (exists ? { error: 'Index already exists' } : yield* store(search, name, definition))
   )
 }
 
@@ -91,13 +91,14 @@ export function setAlias(search: SearchCall): Reply {
   const { command, args } = search.request
   const [, alias = '', name = ''] = args
   const definitions = definitionsOf(search)
-  const stored = definitions.get(name) === undefined ? noSuchIndex(name) : changeable(search, name)
+  const stored =
+    definitions.get(name) === undefined ? noSuchIndex(name, command.name) : changeable(search, name)
   if ('error' in stored) return stored
   if (definitions.get(alias) !== undefined)
     return { error: 'ERR Alias conflicts with an existing index name' }
   if (definitions.targetOf(alias) !== undefined) {
     const before =
-      command.name === 'FT.ALIASADD' ? { error: 'ERR Alias already exists' } : changeable(search, alias)
+      command.name === 'FT.ALIASADD' ? { error: 'Alias already exists' } : changeable(search, alias)
     if ('error' in before) return before
   }
   return definitions.setAlias(alias, name) ?? ok
@@ -106,7 +107,7 @@ export function setAlias(search: SearchCall): Reply {
 export function removeAlias(search: SearchCall): Reply {
   const alias = search.request.args[1] as string
   const name = definitionsOf(search).targetOf(alias)
-  const stored = name === undefined ? { error: 'ERR Alias does not exist' } : changeable(search, name)
+  const stored = name === undefined ? { error: 'Alias does not exist' } : changeable(search, name)
   if ('error' in stored) return stored
   definitionsOf(search).removeAlias(alias)
   return ok
@@ -129,7 +130,7 @@ function* store(search: SearchCall, name: string, { args }: Coverage): Steps<Rep
 /** Returns the index with this name or alias, if the client may change it. */
 function changeable(search: SearchCall, name: string): StoredIndex | Refusal {
   const stored = definitionsOf(search).find(name)
-  if (stored === undefined) return noSuchIndex(name)
+  if (stored === undefined) return noSuchIndex(name, search.request.command.name)
   const definition = module().parseDefinition(JSON.parse(stored.text))
   // An index whose definition this node cannot read could cover any key.
   return refusalOf(search, 'error' in definition ? { prefixes: [''] } : definition) ?? stored

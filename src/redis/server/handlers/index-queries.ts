@@ -31,9 +31,6 @@ const noMemory: Refusal = {
   error: 'OOM The node has no memory left for this index. Delete keys, or drop an index.',
 }
 const accessChanged: Refusal = { error: 'TRYAGAIN Permissions have changed since this query began' }
-const noCursor: Refusal = {
-  error: 'ERR Cursor not found. A cursor ends when it is idle, with its index, and when the leader changes',
-}
 
 export function* searchIndex(search: SearchCall): Steps<Reply> {
   const args = queryOf(search.call.client, search.request)
@@ -94,9 +91,10 @@ export function* useCursor({ call, request, backend, context }: SearchCall): Ste
   if (id === undefined) return { error: 'ERR Bad cursor ID' }
   if (options.length > 0 && !(isRead && count !== undefined && count >= 0)) return syntaxError
   const index = backend.indexes.find(call.databaseNumber, name)
-  if ('error' in index) return index
   const open = backend.cursors?.find(id, login.user, server.admin.options.time.monotonicMs())
-  if (open?.index !== index) return noCursor
+  // These errors have the exact text of Redis, because libraries compare them.
+  if ('error' in index || open?.index !== index)
+    return { error: isRead ? 'Cursor not found' : 'Cursor does not exist' }
   const reply = !isRead
     ? ok
     : (refusalSince(open.accessCount, call, request, index) ??
@@ -126,7 +124,7 @@ export function* withView<Result>(
     yield
     if (!backend.mayWrite()) return notWritable
   }
-  const index = backend.indexes.find(databaseNumber, request.args[1] as string)
+  const index = backend.indexes.find(databaseNumber, request.args[1] as string, request.command.name)
   if ('error' in index) return index
   const { accessCount } = client.login
   const reading = index.read(isTakenAsItIs?.(index))
