@@ -24,7 +24,9 @@ export const noDocuments: Refusal = {
 
 let loaded: ReturnType<typeof loadJson> | undefined
 
-const { read, update, change, removal, extraction } = presets({ group: 'json', type: 'json' })
+const { read, change } = presets({ group: 'json', type: 'json' })
+/** As in Redis, every write also needs the permission to read, because its reply shows whether a path or filter has matched. */
+const changeWhenFull = { ...change, mayGrow: false }
 /** A command that ends in its first step is cheap. Redis calls none of them `fast`. */
 const quickRead = { ...read, flags: ['quick'] } as const
 const measure = { ...quickRead, keyFlags: ['RO'] } as const
@@ -35,13 +37,13 @@ const debugSubcommands: readonly SubcommandRow[] = [
 export const jsonCommands: Readonly<Record<string, Command>> = {
   'JSON.GET': { ...quickRead, arity: -2, run: runOf('get') },
   'JSON.MGET': { ...read, type: undefined, keys: [1, -2, 1], arity: -3, run: getMany },
-  'JSON.SET': write(update, 'set', -4),
-  'JSON.MSET': { ...write(update, 'mset', -4), keys: [1, -1, 3], events: { keys: allKeys, events: setMany } },
-  'JSON.MERGE': write(update, 'merge', -4),
-  'JSON.DEL': write(removal, 'del', -2, hasResult),
-  'JSON.FORGET': write(removal, 'del', -2, hasResult),
-  'JSON.CLEAR': write(removal, 'clear', -2, hasResult),
-  'JSON.TOGGLE': write({ ...change, mayGrow: false }, 'toggle', 3),
+  'JSON.SET': write(change, 'set', -4),
+  'JSON.MSET': { ...write(change, 'mset', -4), keys: [1, -1, 3], events: { keys: allKeys, events: setMany } },
+  'JSON.MERGE': write(change, 'merge', -4),
+  'JSON.DEL': write(changeWhenFull, 'del', -2, hasResult),
+  'JSON.FORGET': write(changeWhenFull, 'del', -2, hasResult),
+  'JSON.CLEAR': write(changeWhenFull, 'clear', -2, hasResult),
+  'JSON.TOGGLE': write(changeWhenFull, 'toggle', 3),
   'JSON.TYPE': { ...measure, arity: -2, run: runOf('type'), inResp2: ([only = null]) => only },
   'JSON.RESP': { ...read, arity: -2, run: runOf('resp') },
   'JSON.DEBUG': {
@@ -60,12 +62,12 @@ export const jsonCommands: Readonly<Record<string, Command>> = {
   'JSON.STRLEN': { ...measure, arity: -2, run: runOf('strlen') },
   'JSON.OBJKEYS': { ...read, arity: -2, run: runOf('objkeys') },
   'JSON.OBJLEN': { ...measure, arity: -2, run: runOf('objlen') },
-  'JSON.ARRAPPEND': write(update, 'arrappend', -3),
-  'JSON.ARRINSERT': write(update, 'arrinsert', -5),
+  'JSON.ARRAPPEND': write(change, 'arrappend', -3),
+  'JSON.ARRINSERT': write(change, 'arrinsert', -5),
   'JSON.ARRINDEX': { ...read, arity: -4, run: runOf('arrindex') },
   'JSON.ARRLEN': { ...measure, arity: -2, run: runOf('arrlen') },
-  'JSON.ARRPOP': write(extraction, 'arrpop', -2),
-  'JSON.ARRTRIM': write(removal, 'arrtrim', 5),
+  'JSON.ARRPOP': write(changeWhenFull, 'arrpop', -2),
+  'JSON.ARRTRIM': write(changeWhenFull, 'arrtrim', 5),
 }
 
 /** Returns the module `redis/json`. */
@@ -85,7 +87,7 @@ function runOf(name: CommandName): (keyspace: Keyspace, args: readonly string[])
 }
 
 function write(
-  preset: typeof update,
+  preset: typeof change,
   name: CommandName,
   arity: number,
   hasChanged: (outcome: Outcome) => boolean = hasMatch,
@@ -96,7 +98,7 @@ function write(
 
 function arithmetic(name: CommandName): WriteCommand {
   return {
-    ...write({ ...change, mayGrow: false }, name, 4),
+    ...write(changeWhenFull, name, 4),
     inResp2: (reply, args) => json().numbersInResp2(reply, args[2] as string),
   }
 }

@@ -31,6 +31,15 @@ const cases: [rules: string, allowed: string[], refused: string[]][] = [
   ['+@all ~app:*', ['SCAN 0 MATCH app:a*'], ['SCAN 0', 'KEYS ap*', 'DBSIZE', 'SORT app:l BY w*']],
   ['+@all ~ &', [], ['SCAN 0', 'PUBSUB CHANNELS']],
   ['+@all %W~w %R~r', ['SET w 1', 'STRLEN w', 'COPY r w'], ['GET w', 'SET w 1 GET', 'INCR w', 'DEL r']],
+  [
+    '+@all %W~w',
+    [],
+    [
+      ...['SET', 'MSET', 'MERGE', 'ARRAPPEND', 'STRAPPEND', 'NUMINCRBY'].map((name) => `JSON.${name} w $ 1`),
+      ...['DEL', 'FORGET', 'CLEAR', 'TOGGLE', 'ARRPOP'].map((name) => `JSON.${name} w $`),
+      ...['ARRINSERT', 'ARRTRIM'].map((name) => `JSON.${name} w $ 0 1`),
+    ],
+  ],
   ['+@all %W~a* %R~*', ['SET a 1'], ['INCR a']],
   ['+@all &news.* ~k', ['PUBLISH news.a x'], ['GET news.a', 'PUBLISH k x', 'PSUBSCRIBE n*']],
   ['+mget ~a (+mget +set ~b)', ['MGET a', 'MGET b', 'SET b 1'], ['MGET a b', 'SET a 1']],
