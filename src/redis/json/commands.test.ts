@@ -204,10 +204,30 @@ test('depth, names, strings, patterns and the work of a path have limits', () =>
   assert.match(run('JSON.STRAPPEND k $.long', long), /at most 16 MiB/)
   assert.match(run('JSON.SET k $.list[*]', long), /at most 64 MiB/)
   assert.match(run('JSON.SET k $.list[:7]', long), /at most 64 MiB/)
-  assert.match(run('JSON.GET k', `$[${Array(20).fill('"long"')}]`), /more than 10 million steps/)
+  assert.match(run('JSON.GET k', `$[${Array(40).fill('"long"')}]`), /too many steps/)
   assert.match(run('JSON.GET k $[?(@=~"y")]'), /too long for this regular expression/)
   assert.match(run('JSON.GET k $.list[?($.word=~"(abc){1000}")]'), /at most 2000 characters/)
   assert.equal(run('JSON.GET k $.list'), `[[${numbers(9)}]]`)
+})
+
+test('all paths of a command share one budget, which grows with its distinct documents', () => {
+  const run = withDocument('['.repeat(30) + ']'.repeat(30))
+  const times = (count: number, ...args: string[]): string[] => numbers(count).flatMap(() => args)
+  const [path, refused] = ['$..*..*..x', /^-ERR The paths need too many steps/]
+  assert.equal(run('JSON.MGET k', path), '*1 []')
+  assert.match(run('JSON.MGET', ...times(50, 'k'), path), refused)
+  assert.match(run('JSON.GET k', ...numbers(50).map((at) => path + at)), refused)
+  assert.match(run('JSON.MSET', ...times(50, 'k', '$..*..*..*', '1')), refused)
+  run('JSON.SET text $', `["${'a'.repeat(1_000)}"]`)
+  assert.match(run('JSON.MGET', ...times(50, 'text'), `$[?(@=~"${'b'.repeat(200)}")]`), refused)
+  assert.match(run('JSON.SET text', `$[${times(2_000, '0')}]`, wide(100)), refused)
+  // Each of these needs more than the steps that every command gets.
+  const list = `[${times(1_000, '0')}]`
+  const keys = numbers(250).map((at) => `list${at}`)
+  for (const key of keys) run('JSON.SET', key, '$', list)
+  assert.match(run('JSON.MGET', ...keys, '$..x'), /^\*250 \[\]/)
+  run('JSON.SET large $', `[${times(250, list)}]`)
+  assert.equal(run('JSON.GET large $..x'), '[]')
 })
 
 test('work on a large document is done in steps, and a long string is normalized in them', () => {

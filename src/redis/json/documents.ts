@@ -2,9 +2,9 @@
 import type { Steps } from '../../base/util/index.ts'
 import { lengthOf, rootOf, runsOf, valueAt } from './children.ts'
 import { storeTree } from './edits.ts'
-import { orRefusal, type Refusal, Refused, replyBytesMax } from './limits.ts'
+import { Budget, orRefusal, type Refusal, Refused, replyBytesMax } from './limits.ts'
 import { type Parsed, parseJson } from './parser.ts'
-import { DirectWriter, type DocumentStore, Draft, rootId, type StoredParts } from './parts.ts'
+import { DirectWriter, type DocumentStore, Draft, rootId, type StoredParts, withBudget } from './parts.ts'
 import type { Path } from './path-parser.ts'
 import { replyTooLarge, textOf } from './printer.ts'
 import { select } from './selection.ts'
@@ -13,9 +13,12 @@ import { isContainer, isNode } from './slots.ts'
 /**
  * Returns the compact JSON text of each value that a path matches, as UTF-8 with one character for each byte.
  * The document must not change during the steps. The result is a refusal if the path passes a limit.
+ * Several calls share a limit if their parts come from `withBudget`.
  */
 export function valuesAt(parts: StoredParts, path: Path): Steps<readonly string[] | Refusal> {
-  return orRefusal(textsAt(new Draft(parts), path))
+  return orRefusal(
+    textsAt(new Draft(parts.budget === undefined ? withBudget(parts, new Budget()) : parts), path),
+  )
 }
 
 function* textsAt(draft: Draft, path: Path): Steps<readonly string[]> {

@@ -11,8 +11,10 @@ export const stringBytesMax: number = 16 * 1024 * 1024
 export const nameBytesMax: number = 64 * 1024
 /** The most bytes of a reply. No client could receive a larger one. */
 export const replyBytesMax: number = 128 * 1024 * 1024
-/** The most steps of work that the paths of one command may take in one document. A step is about the visit of one value. */
-const stepCountMax = 10_000_000
+/** The most matches of a path, and the most steps for the changes and the reply in one document. This bounds their memory. */
+export const heldCountMax = 10_000_000
+/** Each command gets `baseCount` steps, and one for each byte. Each of the first `earlyBytes` gives it `earlyCount` instead. */
+const allowance = { baseCount: 200_000, earlyBytes: 1024 * 1024, earlyCount: 10 }
 const stepsPerPause = 1_024
 /** Reading this many bytes counts as a step. */
 const bytesPerStep = 16
@@ -42,22 +44,65 @@ export function* orRefusal<Result>(steps: Steps<Result>): Steps<Result | Refusal
   }
 }
 
+export function tooMuchWork(): Refused {
+  return new Refused(
+    'ERR The paths need too many steps for the size of their documents. Ask for less at a time.',
+  )
+}
+
+/** Limits the steps of all paths of one command, in proportion to its input. A step is about the visit of one value. */
+export class Budget {
+  #leftCount = allowance.baseCount
+  #earlyBytesLeft = allowance.earlyBytes
+  readonly #onSpend: ((stepCount: number) => void) | undefined
+
+  /** `onSpend` lets the caller count the steps towards a limit of its own. */
+  constructor(onSpend?: (stepCount: number) => void) {
+    this.#onSpend = onSpend
+  }
+
+  /** Adds the steps for this many bytes of the request or of a document. */
+  allow(bytes: number): void {
+    const earlyBytes = Math.min(bytes, this.#earlyBytesLeft)
+    this.#earlyBytesLeft -= earlyBytes
+    this.#leftCount += allowance.earlyCount * earlyBytes + (bytes - earlyBytes)
+  }
+
+  /** Throws `Refused` at the limit. */
+  spend(stepCount: number): void {
+    this.#leftCount -= stepCount
+    if (this.#leftCount < 0) throw tooMuchWork()
+    this.#onSpend?.(stepCount)
+  }
+}
+
 /** Counts the work on one document: all of it to know when to pause, and that of paths to limit it. */
 export class Work {
   #sincePause = 0
-  #limitedCount = 0
+  #heldCount = 0
+  readonly #budget: Budget | undefined
+
+  constructor(budget?: Budget) {
+    this.#budget = budget
+  }
 
   /** Counts work that the size of the document or of the reply bounds. */
   pace(bytes: number, stepCount = 1): void {
     this.#sincePause += stepCount + bytes / bytesPerStep
   }
 
-  /** Counts work that a path can multiply. Throws `Refused` at the limit. */
-  spend(stepCount: number, bytes = 0): void {
+  /** Counts the search for matches, which a path can multiply. Throws `Refused` at the limit. */
+  visit(stepCount: number, bytes = 0): void {
     const count = stepCount + bytes / bytesPerStep
     this.#sincePause += count
-    this.#limitedCount += count
-    if (this.#limitedCount > stepCountMax)
+    this.#budget?.spend(count)
+  }
+
+  /** Like `visit`, for other work that a path can multiply. Such work can hold memory, so it also has a fixed limit. */
+  spend(stepCount: number, bytes = 0): void {
+    this.visit(stepCount, bytes)
+    this.#heldCount += stepCount + bytes / bytesPerStep
+    if (this.#heldCount > heldCountMax)
       throw new Refused('ERR The path needs more than 10 million steps. Ask for less at a time.')
   }
 

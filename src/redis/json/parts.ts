@@ -2,14 +2,35 @@
  * A stored document is a set of parts, each a name with a text. docs/internals/formats/redis-json.md has their grammar.
  * A command changes them in a `Draft`, so that an error at any point leaves the document as it was.
  */
-import { assert, type Steps, StringMap } from '../../base/util/index.ts'
-import { documentBytesMax, Refused, tooLarge, Work } from './limits.ts'
+import { assert, type Steps, StringMap, StringSet } from '../../base/util/index.ts'
+import { type Budget, documentBytesMax, Refused, tooLarge, Work } from './limits.ts'
 
 /** The parts of one document. The view is valid until the document changes. */
 export interface StoredParts {
   get(name: string): string | undefined
   /** The memory of the parts. A small document has no such count. */
-  readonly bytes?: number
+  readonly bytes?: number | undefined
+  /** The budget that pays for the work of paths in this document. See `withBudget`. */
+  readonly budget?: Budget
+}
+
+/** Returns the parts with a budget, which grows by their size. If that is unknown, each part counts when it is first read. */
+export function withBudget(parts: StoredParts, budget: Budget): StoredParts {
+  const { bytes } = parts
+  if (bytes !== undefined) {
+    budget.allow(bytes)
+    return { get: (name) => parts.get(name), bytes, budget }
+  }
+  const counted = new StringSet()
+  const get = (name: string): string | undefined => {
+    const text = parts.get(name)
+    if (text !== undefined && !counted.has(name)) {
+      counted.add(name)
+      budget.allow(partBytes + name.length + text.length)
+    }
+    return text
+  }
+  return { get, budget }
 }
 
 /** The documents of one database. */
@@ -42,7 +63,7 @@ const removed = ''
 
 /** The parts of a document as one command sees them, with the changes that it has not saved yet. */
 export class Draft {
-  readonly work: Work = new Work()
+  readonly work: Work
   #stored: StoredParts
   #changes: StringMap<string> | undefined
   #idCount: number | undefined
@@ -53,6 +74,7 @@ export class Draft {
   /** Without `stored`, the draft is that of a new document. */
   constructor(stored: StoredParts = noParts) {
     this.#stored = stored
+    this.work = new Work(stored.budget)
   }
 
   get(name: string): string | undefined {
@@ -71,6 +93,8 @@ export class Draft {
     this.#hasLongerPart ||= growthBytes > 0
     if (this.#growthBytes > documentBytesMax) throw tooLarge()
     this.#changes ??= new StringMap()
+    // A path that matches one place many times writes and removes its value each time, which the growth does not show.
+    if (text === undefined && this.#changes.has(name)) this.work.spend(1, writeBytes - growthBytes)
     this.#changes.set(name, text ?? removed)
     this.work.pace(text?.length ?? 0)
   }

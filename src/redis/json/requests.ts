@@ -1,10 +1,10 @@
 // What the commands share: their arguments, the way from a key and a path to its matches, and the two forms of a reply.
-import { afterFirstStep, type Steps, sortInSteps } from '../../base/util/index.ts'
+import { afterFirstStep, type Steps, StringSet, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Change, changeAt, stepsPerChange } from './edits.ts'
-import { depthMax, orRefusal, type Refusal, Refused, tooDeep } from './limits.ts'
-import { type DocumentStore, Draft } from './parts.ts'
+import { Budget, depthMax, orRefusal, type Refusal, Refused, tooDeep } from './limits.ts'
+import { type DocumentStore, Draft, type StoredParts, withBudget } from './parts.ts'
 import { type Path, parsePath } from './path-parser.ts'
 import { keysOf, type Match, select } from './selection.ts'
 
@@ -44,7 +44,22 @@ export function wrongKind(expected: string): Refusal {
 
 /** Returns a command whose steps may throw `Refused`. Usually they end at once, and the caller gets a plain reply. */
 export function refusing(run: (store: DocumentStore, args: Args) => Steps<Reply>): Run {
-  return (store, args) => afterFirstStep<Reply>(orRefusal(run(store, args)))
+  return (store, args) => afterFirstStep<Reply>(orRefusal(run(withOneBudget(store, args), args)))
+}
+
+/** Returns the store for one command. All its documents share a budget, to which the request and each distinct key add. */
+function withOneBudget(store: DocumentStore, args: Args): DocumentStore {
+  const budget = new Budget()
+  budget.allow(args.reduce((sum, { length }) => sum + length + 1, 0))
+  const counted = new StringSet()
+  const partsOf = (key: string): StoredParts | undefined => {
+    const parts = store.partsOf(key)
+    if (parts === undefined) return undefined
+    if (counted.has(key)) return { get: (name) => parts.get(name), bytes: parts.bytes, budget }
+    counted.add(key)
+    return withBudget(parts, budget)
+  }
+  return { ...store, partsOf }
 }
 
 /** Returns a parsed path. Throws `Refused`. */

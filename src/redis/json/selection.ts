@@ -2,6 +2,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import { childOf, indexIn, lengthOf, rootOf, runsOf } from './children.ts'
 import { isSame, orderOf } from './comparisons.ts'
+import { heldCountMax, Refused } from './limits.ts'
 import type { Draft } from './parts.ts'
 import { type Condition, invalidPath, type Operand, type Query, type Segment } from './path-parser.ts'
 import { Patterns } from './patterns.ts'
@@ -36,6 +37,11 @@ export function keysOf(match: Match): Key[] {
   return keys
 }
 
+function add(found: Match[], match: Match): void {
+  if (found.push(match) > heldCountMax)
+    throw new Refused('ERR A path can have at most 10 million matches. Ask for less at a time.')
+}
+
 class Selection {
   readonly #draft: Draft
   readonly #root: Match
@@ -52,7 +58,7 @@ class Selection {
     for (let at = 0; at < segments.length && matches.length > 0; at++) {
       const found: Match[] = []
       for (const match of matches) {
-        work.spend(1)
+        work.visit(1)
         if (isContainer(match.slot)) yield* this.#apply(segments[at] as Segment, match, found)
         if (work.takePause()) yield
       }
@@ -67,19 +73,19 @@ class Selection {
     if (segment.kind === 'keys') {
       for (const key of segment.keys) {
         const child = this.#childOf(parent, key)
-        if (child !== undefined) found.push(child)
+        if (child !== undefined) add(found, child)
         if (draft.work.takePause()) yield
       }
       return
     }
-    if (segment.kind === 'descendants') found.push(parent)
+    if (segment.kind === 'descendants') add(found, parent)
     const [first, end, step] = this.#rangeOf(segment, parent.slot)
     let index = first
     for (const { names, slots } of runsOf(draft, parent.slot, first, end)) {
       for (let at = 0; at < slots.length; at++, index++) {
         const slot = slots[at] as Slot
         const child = { slot, parent, key: names?.[at] ?? index, depth: parent.depth + 1 }
-        draft.work.spend(1, slot.length)
+        draft.work.visit(1, slot.length)
         if (segment.kind === 'descendants') {
           if (isContainer(slot)) yield* this.#apply(segment, child, found)
         } else if (
@@ -87,7 +93,7 @@ class Selection {
             ? yield* this.#holds(segment.condition, child)
             : (index - first) % step === 0
         )
-          found.push(child)
+          add(found, child)
       }
       if (draft.work.takePause()) yield
     }
@@ -99,7 +105,7 @@ class Selection {
       typeof key === 'number' && kindOf(parent.slot) === 'array' ? indexIn(draft, parent.slot, key) : key
     const slot = childOf(draft, parent.slot, own)
     const stepCount = typeof key === 'number' && isNode(parent.slot) ? stepsPerIndex : 1
-    draft.work.spend(stepCount, slot?.length ?? 0)
+    draft.work.visit(stepCount, slot?.length ?? 0)
     return slot === undefined ? undefined : { slot, parent, key: own, depth: parent.depth + 1 }
   }
 
@@ -109,12 +115,12 @@ class Selection {
     const length = kindOf(slot) === 'array' ? lengthOf(this.#draft, slot) : 0
     const within = (index: number): number =>
       Math.max(0, Math.min(length, index < 0 ? length + index : index))
-    this.#draft.work.spend(stepsPerIndex)
+    this.#draft.work.visit(stepsPerIndex)
     return [within(segment.first), within(segment.end), segment.step]
   }
 
   *#holds(condition: Condition, current: Match): Steps<boolean> {
-    this.#draft.work.spend(2)
+    this.#draft.work.visit(2)
     if (this.#draft.work.takePause()) yield
     switch (condition.kind) {
       case 'any':
@@ -143,7 +149,7 @@ class Selection {
     ]
     for (const { slot: left } of lefts) {
       for (const { slot: right } of rights) {
-        draft.work.spend(1, left.length + right.length)
+        draft.work.visit(1, left.length + right.length)
         const isDeep = isContainer(left) && (operator === '==' || operator === '!=')
         if (isDeep ? yield* isSame(draft, left, right) : this.#passes(comparison, left, right)) return true
         if (draft.work.takePause()) yield

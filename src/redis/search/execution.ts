@@ -1,5 +1,6 @@
 // One query on one snapshot: which documents match, with which scores and distances.
 import { present, type Steps, stepsOf } from '../../base/util/index.ts'
+import { Budget, withBudget } from '../json/index.ts'
 import { type Neighbors, type QueryOptions, vectorLimits } from '../vectors/index.ts'
 import { shown } from './arguments.ts'
 import { lowerBound } from './arrays.ts'
@@ -21,6 +22,8 @@ import { firstWord } from './terms.ts'
 /** A filter that leaves at most this many documents, or this share of them, makes KNN measure each instead of using the graph. */
 const measured = { countMax: 2_000, shareMax: 0.05 }
 const readCheckUnits = 2 * lookupUnits
+/** The work of one step of a JSON path. */
+const pathStepUnits = 32
 
 /** The greatest relative gap between two normal numbers of single precision. */
 const singleEpsilon = 2 ** -23
@@ -83,8 +86,13 @@ export class Execution {
   }
 
   /** Returns the document of a match. It is undefined only if the reader has lost it. */
-  load({ part, doc }: Match): Steps<Document | undefined> {
-    return stepsOf(this.reader.load(part.documents.keys.at(doc)))
+  /** Returns the document of a match. The paths that read it share one budget, and count as work of the query. */
+  *load({ part, doc }: Match): Steps<Document | undefined> {
+    const document = yield* stepsOf(this.reader.load(part.documents.keys.at(doc)))
+    if (document?.type !== 'json') return document
+    // A path pauses by itself, so only the limit matters here.
+    const budget = new Budget((stepCount) => this.work.spend(pathStepUnits * stepCount))
+    return { type: 'json', parts: withBudget(document.parts, budget) }
   }
 
   /** Returns the words of the query that a document has. */

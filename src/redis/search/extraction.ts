@@ -2,7 +2,7 @@
 import { endsStep, type Steps } from '../../base/util/index.ts'
 import type { Value } from '../aggregate/index.ts'
 import { isOnMap } from '../commands/index.ts'
-import { contentsOf, kindOf } from '../json/index.ts'
+import { Budget, contentsOf, kindOf, withBudget } from '../json/index.ts'
 import {
   blobSizeOf,
   type Vector,
@@ -49,11 +49,12 @@ const parsedBytesMax = 262_144
 const pointBytesMax = 128
 
 /** Returns the values of a document, or undefined if the index's FILTER leaves it out. Throws `Refused` if it does not fit. */
-export function* extract(
-  definition: Definition,
-  key: string,
-  document: Document,
-): Steps<Extract | undefined> {
+export function* extract(definition: Definition, key: string, stored: Document): Steps<Extract | undefined> {
+  // All paths share one budget. It ignores the memory of the parts, which can differ between replicas.
+  const document: Document =
+    stored.type === 'json'
+      ? { type: 'json', parts: withBudget({ get: (name) => stored.parts.get(name) }, new Budget()) }
+      : stored
   if (!(yield* passesFilter(definition, key, document))) return undefined
   const fields: FieldValues[] = []
   for (const field of definition.fields.values()) {
