@@ -30,6 +30,8 @@ export class Insertion {
   readonly #stopWords: ReadonlySet<string>
   readonly #work = new Work()
   #position = 0
+  /** Whether the current word has taken a position. The parts of a joined word share its position. */
+  #hasPosition = false
   #valueCount = 0
   #termCount = 0
 
@@ -89,7 +91,7 @@ export class Insertion {
     for (const [at, text] of texts.entries()) {
       if (at > 0) this.#position += valueGap
       if (text === '' && field.flags.has('INDEXEMPTY')) this.#addPlain(emptyTextTerm, field.textNumber)
-      const words = new WordReader(text)
+      const words = new WordReader(text, { hasParts: true })
       while (!this.#addWords(words, field, stemLanguage)) yield
       if (this.#work.spend(lookupUnits)) yield
     }
@@ -107,10 +109,13 @@ export class Insertion {
       const word = words.next()
       if (word === undefined) return true
       let units = lookupUnits + words.at - before
+      if (!words.isPart) this.#hasPosition = false
       if (word !== '' && !this.#stopWords.has(word)) {
         this.#countValue()
         const term = terms.termOf(word)
-        if (this.#add(term, textNumber, ++this.#position)) term.frequency = 0
+        if (!this.#hasPosition) this.#position++
+        this.#hasPosition = true
+        if (this.#add(term, textNumber, this.#position)) term.frequency = 0
         term.frequency += weight
         this.length += weight
         this.frequencyMax = Math.max(this.frequencyMax, term.frequency)

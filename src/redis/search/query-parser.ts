@@ -134,7 +134,11 @@ class QueryParser {
 
   *#clause(scope: Scope): Parsed {
     const scanner = this.#scanner
-    if (++this.#depth > limits.queryDepth) throw beyondLimit('A query', limits.queryDepth, 'levels')
+    if (++this.#depth > limits.queryDepth)
+      throw scanner.errorAt(
+        scanner.at,
+        `ERR A query can have at most ${limits.queryDepth} levels. It has more`,
+      )
     if (this.#countClause()) yield
     const next = this.#next()
     const number = scanner.takesMatch(numberWord)

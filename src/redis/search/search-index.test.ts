@@ -36,6 +36,17 @@ test('updates in a steady state do not grow the memory, even without maintenance
   assert.equal(keys.index.bytes, empty)
 })
 
+test('deletions free the memory of the open segment, for which eviction waits', () => {
+  const keys = new IndexedKeys('SCHEMA t TEXT NOSTEM')
+  for (let at = 0; at < 200; at++) keys.set(`k${at}`, hashOf({ t: wordsUpTo(30).replaceAll('w', `d${at}w`) }))
+  keys.settle()
+  const filled = keys.index.bytes
+  for (let at = 0; at < 120; at++) keys.set(`k${at}`, undefined)
+  keys.settle()
+  assert.ok(keys.index.bytes < filled / 2, `${keys.index.bytes} bytes after ${filled}`)
+  assert.deepEqual(keysOf(keys, 'd0w1|d199w1'), [1, 'k199'])
+})
+
 test('a deletion during a merge is not lost', () => {
   const keys = new IndexedKeys('SCHEMA t TEXT', { ...small, openCount: 2 })
   keys.set('a', hashOf({ t: wordsUpTo(5_000) }))
@@ -129,12 +140,30 @@ test('a query beyond a limit or its TIMEOUT gets an error instead of a part', (t
   assert.deepEqual(keysOf(keys, 'w*'), [1, 'k'])
   const errorOf = (query: string): string => (keysOf(keys, query) as { error: string }).error
   assert.match(errorOf('w* '.repeat(10)), /at most 50000 terms/)
-  assert.match(errorOf(`${'('.repeat(65)}w1${')'.repeat(65)}`), /at most 64 levels/)
+  assert.match(errorOf(`${'('.repeat(65)}w1${')'.repeat(65)}`), /at most 64 levels.* at offset 64/)
   assert.match(errorOf(wordsUpTo(20_001)), /at most 20000 clauses/)
   let nowMs = 0
   assert.deepEqual(keys.search(['w*', 'TIMEOUT', '2'], { nowMs: () => nowMs++ }), {
     error: 'Timeout limit was reached',
   })
+})
+
+test('the paths of a definition, and those of a result, share the budget of their document', () => {
+  const paths = Array.from({ length: 50 }, (_, at) => `$..*..*..x${at}`)
+  const keysWith = (count: number): IndexedKeys => {
+    const fields = paths.slice(0, count).map((path, at) => `${path} AS f${at} TAG`)
+    const keys = new IndexedKeys(`ON JSON SCHEMA ${fields.join(' ')}`)
+    keys.set('k', jsonOf('['.repeat(30) + ']'.repeat(30)))
+    return keys
+  }
+  assert.deepEqual([keysOf(keysWith(1), '*'), keysOf(keysWith(50), '*')], [[1, 'k'], [0]])
+  assert.match(writeReply(keysWith(1).search(['*', 'RETURN', '50', ...paths]), 2), /too many steps/)
+})
+
+test('a list with one word on each line can be longer than a word', () => {
+  const keys = new IndexedKeys('SCHEMA t TEXT NOSTEM')
+  keys.set('k', hashOf({ t: `first\n${`${'x'.repeat(1_000)}\n`.repeat(1_100)}last` }))
+  assert.deepEqual(keysOf(keys, 'first last'), [1, 'k'])
 })
 
 test('a hidden document shows in no total, group, neighbour, tag or error', () => {

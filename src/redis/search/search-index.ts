@@ -27,6 +27,12 @@ import { ownCopy } from './words.ts'
  */
 const backlogMax = { stepping: 1, waiting: 8 }
 
+/**
+ * Only a closed segment is compacted. So deletions close the open one from this share of its size on. Otherwise eviction would
+ * remove key after key for memory that never returns.
+ */
+const earlyCloseShare = 1 / 16
+
 const lengthScale = 2 ** 32
 
 function fixedPointOf(length: number): bigint {
@@ -105,6 +111,8 @@ class SearchIndex implements Index {
       this.#delete(key, keyHash)
       // Deleting all documents must free the memory, although no insertion fills the open segment.
       if (this.documentCount === 0 && this.#open.documents.count > 0) this.#open = this.#newSegment()
+      else if (hasManyDeleted(this.#open) && bytesOf(this.#open) >= earlyCloseShare * this.#sizes.openBytes)
+        this.#closeOpen()
     } finally {
       this.#isUpdating = false
     }
@@ -171,12 +179,15 @@ class SearchIndex implements Index {
         documents.delete(documents.count - 1, neverVisible)
         this.#vectors.removeNow(id)
       }
-      if (documents.count === this.#sizes.openCount || bytesOf(this.#open) >= this.#sizes.openBytes) {
-        this.#setClosed([...this.#closed, this.#open])
-        this.#closedSinceIdle++
-        this.#open = this.#newSegment()
-      }
+      if (documents.count === this.#sizes.openCount || bytesOf(this.#open) >= this.#sizes.openBytes)
+        this.#closeOpen()
     }
+  }
+
+  #closeOpen(): void {
+    this.#setClosed([...this.#closed, this.#open])
+    this.#closedSinceIdle++
+    this.#open = this.#newSegment()
   }
 
   *#addVectors(id: number, { fields }: Extract): Steps<void> {

@@ -12,6 +12,8 @@ const [backslash, space] = [0x5c, 0x20]
 const [inWord, needsFolding, isDropped] = [1, 2, 4]
 /** The control characters except for the tab. */
 const dropped = /[^\t -~\x80-\xff]/g
+/** A dropped character after which the word goes on. */
+const joint = /[^\t -~\x80-\xff][ -~\x80-\xff]/
 const classes = Uint8Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
   if (/[a-z0-9_]/.test(character)) return inWord
@@ -66,14 +68,21 @@ export function ownCopy(text: string): string {
 /**
  * Reads the words of a text, in lower case. Punctuation, spaces and tabs separate them, unless a backslash precedes them. As in
  * Redis, any other control character is dropped, so a line break alone joins two words. RedisVL builds its phrases by that rule.
+ * With `hasParts`, the reader returns the parts of such a word after it, so that an index finds them too.
  */
 export class WordReader {
   /** The offset of the first byte that has not been read. */
   at = 0
+  /** Whether the last result is a part of the joined word before it. */
+  isPart = false
   readonly #text: string
+  readonly #hasParts: boolean
+  /** The end of the last joined word. */
+  #joinedEnd = 0
 
-  constructor(text: string) {
+  constructor(text: string, { hasParts = false }: { readonly hasParts?: boolean } = {}) {
     this.#text = text
+    this.#hasParts = hasParts
   }
 
   /** Returns the next word, an empty string within a long run of separators, or undefined at the end. */
@@ -83,22 +92,30 @@ export class WordReader {
     const skipEnd = Math.min(text.length, first + skippedBytesMax)
     while (first < skipEnd && !isWordByte(text.charCodeAt(first)) && !isEscapeAt(text, first)) first++
     this.at = first
+    this.isPart = first < this.#joinedEnd
     if (first === skipEnd) return first === text.length ? undefined : ''
     const readEnd = Math.min(text.length, first + limits.termBytes + 1)
     let end = first
     let seen = 0
     let hasEscapes = false
+    const wordBits = this.isPart ? inWord | needsFolding : inWord | needsFolding | isDropped
     for (; end < readEnd; end++) {
-      const kind = classes[text.charCodeAt(end)] as number
+      const kind = (classes[text.charCodeAt(end)] as number) & wordBits
       seen |= kind
       if (kind !== 0) continue
       if (!isEscapeAt(text, end)) break
       hasEscapes = true
       end++
     }
-    if (end - first > limits.termBytes) throw beyondLimit('A word', limits.termBytes, 'bytes')
-    this.at = end
     const whole = text.slice(first, end)
+    const isJoined = this.#hasParts && (seen & isDropped) !== 0 && joint.test(whole)
+    if (isJoined) this.#joinedEnd = end
+    else this.at = end
+    if (end - first > limits.termBytes) {
+      // A long list with one word on each line has only its parts.
+      if (isJoined) return ''
+      throw beyondLimit('A word', limits.termBytes, 'bytes')
+    }
     const word = (seen & isDropped) === 0 ? whole : whole.replace(dropped, '')
     if (hasEscapes) return foldCase(withoutEscapes(word))
     return seen === inWord ? word : foldCase(word)
