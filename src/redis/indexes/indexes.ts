@@ -1,5 +1,6 @@
 import { databaseCount } from '../commands/index.ts'
 import { type Dataset, systemDatabase } from '../dataset/index.ts'
+import type * as Search from '../search/index.ts'
 import type { Index, Refusal } from '../search/index.ts'
 import { Definitions, type StoredIndex } from './definitions.ts'
 import { loadSearch } from './lazy.cjs'
@@ -13,10 +14,10 @@ interface IndexesOptions {
   readonly hasWork: () => void
 }
 
-let loaded: ReturnType<typeof loadSearch> | undefined
+let loaded: typeof Search | undefined
 
 /** Returns the module `redis/search`. */
-export function search(): ReturnType<typeof loadSearch> {
+export function search(): typeof Search {
   loaded ??= loadSearch()
   return loaded
 }
