@@ -124,9 +124,10 @@ test('a WATCH that fails before the node knows the shards aborts its transaction
 
 test('each data command names its keys, or is known to span slots', () => {
   const unnamed = commandTable.filter(({ data, flags }) => data && !data.keys && !flags.has('allKeys'))
-  // `requestKeys` finds those of streams and of commands with `numkeys`. SWAPDB is refused.
-  for (const { name } of unnamed)
-    assert.match(name, /^(MSETEX|XREAD.*|[LZ]MPOP|[SZ]INTERCARD|Z(DIFF|INTER|UNION)(STORE)?|SWAPDB)$/)
+  // `requestKeys` finds those of streams and of commands with `numkeys`. SWAPDB and the search commands are refused.
+  for (const { name, data } of unnamed)
+    if (name.startsWith('FT.')) assert.match(String(data?.shardedError), /not available in cluster mode/)
+    else assert.match(name, /^(MSETEX|XREAD.*|[LZ]MPOP|[SZ]INTERCARD|Z(DIFF|INTER|UNION)(STORE)?|SWAPDB)$/)
 })
 
 test('nodes send clients to the leaders, and a loop over the primaries sees each key once', async (t) => {
