@@ -1,4 +1,5 @@
 // Clients of Redis that type lines.
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { TestContext } from 'node:test'
@@ -72,19 +73,34 @@ export async function connectLines(port: number): Promise<LineClient> {
 export class LineClient {
   readonly #socket: Socket
   #text = ''
+  /** They wait for more text, or for the end of the connection. */
+  readonly #readers: (() => void)[] = []
 
   constructor(socket: Socket) {
     this.#socket = socket
     // The server may reset the connection.
     socket.on('error', () => undefined)
-    socket.setEncoding('latin1').on('data', (text) => {
-      this.#text += text
-    })
+    const wake = (): void => {
+      for (const resolve of this.#readers.splice(0)) resolve()
+    }
+    socket
+      .setEncoding('latin1')
+      .on('close', wake)
+      .on('data', (text) => {
+        this.#text += text
+        wake()
+      })
   }
 
-  /** The next replies up to `end`, in one line. */
+  /** Returns the next replies up to `end`, in one line. Rejects if the connection ends first. */
   async read(end: string): Promise<string> {
-    while (!this.#text.includes(end)) await once(this.#socket, 'data')
+    while (!this.#text.includes(end)) {
+      assert.ok(
+        !this.#socket.closed,
+        `the connection has ended after ${JSON.stringify(this.#text.slice(-200))}`,
+      )
+      await new Promise<void>((resolve) => this.#readers.push(resolve))
+    }
     const size = this.#text.indexOf(end) + end.length
     const found = this.#text.slice(0, size)
     this.#text = this.#text.slice(size)
