@@ -51,8 +51,14 @@ async function outcomeOfStart(cluster: WiredCluster, node: StoryNode): Promise<s
 /** Restarts the node. The result ends it, and puts the disk of that moment back. */
 async function copyDisk(cluster: WiredCluster, node: StoryNode): Promise<() => Promise<void>> {
   cluster.crash(node)
-  const copy = node.machine.disk.copy()
+  const restore = copyRunningDisk(cluster, node)
   await cluster.startAll()
+  return restore
+}
+
+/** Like `copyDisk`, without the restart. */
+function copyRunningDisk(cluster: WiredCluster, node: StoryNode): () => Promise<void> {
+  const copy = node.machine.disk.copy()
   return async () => {
     cluster.crash(node)
     node.machine.disk.restore(copy)
@@ -122,7 +128,10 @@ test('the only voter continues from an old copy of its disk only with --force-ne
   const first = cluster.node(0)
   await cluster.startAll()
   await cluster.addDataNodes(['d1'])
-  const restore = await copyDisk(cluster, first)
+  await cluster.run(first, 'SET key 1')
+  await cluster.scheduler.run(8_000)
+  // The catalog does not change after this copy, so only the position of the journal shows that it is old.
+  const restore = copyRunningDisk(cluster, first)
   await cluster.run(first, ...Array.from({ length: 100 }, (_, at) => `SET key${at} ${'x'.repeat(100)}`))
   await cluster.scheduler.run(8_000)
   await restore()
