@@ -6,6 +6,7 @@ import type { Request, SearchBackend, ServerState } from '../../redis/server/ind
 import type { RedisMachine } from '../log/index.ts'
 import type { Call } from './call.ts'
 import { GraphFiles, type GraphFilesOptions } from './graph-files.ts'
+import { IndexBacklogs } from './index-backlogs.ts'
 import type { Replica } from './replica.ts'
 
 interface IndexWorkOptions {
@@ -34,10 +35,6 @@ const simulatedStepCount = 16
 const longQueryCountMax = 4_096
 /** The work on a change begins after this time, so that the write is committed first, and later changes of its key join it. */
 const delayMs = 10
-/** While the backlog of an index needs more than `backlogMs` of work, the replies to its writers wait, for up to `waitMs`. */
-const backpressure = { backlogMs: 250, waitMs: 1_000, pollMs: 5 }
-/** The time of an update is averaged over about so many. */
-const averagedCount = 1_000
 
 const tooManyQueries: Reply = { error: `TRYAGAIN This node already runs ${longQueryCountMax} long queries` }
 const noMemory: Reply = {
@@ -52,13 +49,10 @@ const queryFailed: Reply = { error: 'ERR The query has failed on this node, whos
  */
 export class IndexWork {
   readonly indexes: Indexes
-  /** Whether the backlog of an index is so large that its writers should wait. */
-  isBehind = false
+  readonly backlogs: IndexBacklogs
   readonly #options: IndexWorkOptions
   readonly #queries = new RingQueue<LongQuery>(longQueryCountMax)
   readonly #graphs: GraphFiles
-  /** The average time that each index takes for a key. */
-  readonly #updateMs = new WeakMap<LiveIndex, number>()
   readonly #reportedFailures = new WeakSet<LiveIndex>()
   #sliceCount = 0
   #upkeepCount = 0
@@ -67,9 +61,10 @@ export class IndexWork {
   #isStopped = false
 
   constructor(options: IndexWorkOptions) {
-    const { replica, random } = options
+    const { replica, random, time } = options
     this.#options = options
     this.indexes = new Indexes({ dataset: replica.dataset, random, hasWork: () => this.#runSoon() })
+    this.backlogs = new IndexBacklogs(this.indexes, time)
     this.#graphs = new GraphFiles({ ...options, indexes: this.indexes, hasWork: () => this.#runSoon() })
   }
 
@@ -109,24 +104,9 @@ export class IndexWork {
         if (this.#options.replica.dataset.hasExpired(databaseNumber, nowMs)) return false
         const index = this.indexes.find(databaseNumber, request.args[1] ?? '')
         if ('error' in index || index.builtShare < 1 || index.failure !== undefined) return false
-        if (this.#backlogMsOf(index) > 2 * backpressure.backlogMs) return false
+        if (this.backlogs.isFarBehind(index)) return false
       }
     return true
-  }
-
-  /** Resolves when the call's client may get its replies: at once, unless the call writes keys of an index that is behind. */
-  async whenCaughtUp({ batches, databaseNumber }: Call): Promise<void> {
-    const { time } = this.#options
-    const writes = batches.flatMap(({ requests }) =>
-      requests.filter(({ command }) => command.access !== 'read'),
-    )
-    const isWritten = (index: LiveIndex): boolean =>
-      index.database === databaseNumber &&
-      writes.some(({ keys }) => keys?.some((key) => index.keys.covers(key)))
-    const behind = [...this.indexes.all()].filter((index) => this.#isBehind(index) && isWritten(index))
-    const endMs = time.monotonicMs() + backpressure.waitMs
-    while (behind.some((index) => this.#isBehind(index)) && time.monotonicMs() < endMs)
-      await sleep(time, backpressure.pollMs)
   }
 
   /** Call it regularly. It follows the definitions, which on a follower nothing else does. */
@@ -145,12 +125,12 @@ export class IndexWork {
   /** Ends all queries, and frees the indexes. */
   stop(): void {
     this.#isStopped = true
-    this.isBehind = false
     this.#timer?.cancel()
     for (let query = this.#queries.shift(); query !== undefined; query = this.#queries.shift())
       end(query, replicaEnded)
     this.#graphs.stop()
     this.indexes.clear()
+    this.backlogs.judge()
     this.#options.replica.measured.measureIndexes(undefined)
   }
 
@@ -217,8 +197,7 @@ export class IndexWork {
   #runSlice(): boolean {
     const hasWorked =
       ++this.#sliceCount % 2 === 0 ? this.#runQuery() || this.#keepUp() : this.#keepUp() || this.#runQuery()
-    this.isBehind = false
-    for (const index of this.indexes.all()) this.isBehind ||= this.#isBehind(index)
+    this.backlogs.judge()
     return hasWorked
   }
 
@@ -247,7 +226,7 @@ export class IndexWork {
     do this.#maintain(index)
     while (!index.canStep && this.#needsMaintenance(index) && !isOver())
     for (let goesOn = this.#mayStep(index); goesOn; goesOn = index.canStep && !isOver()) index.step()
-    this.#noteUpdates(index, index.updateCount - updateCount, time.monotonicMs() - beganMs)
+    this.backlogs.noteUpdates(index, index.updateCount - updateCount, time.monotonicMs() - beganMs)
     return true
   }
 
@@ -267,21 +246,6 @@ export class IndexWork {
 
   #needsMaintenance(index: LiveIndex): boolean {
     return index.failure === undefined && index.builtShare === 1 && index.engine.needsMaintenance
-  }
-
-  #noteUpdates(index: LiveIndex, count: number, ms: number): void {
-    if (count === 0) return
-    const before = this.#updateMs.get(index) ?? ms / count
-    const weight = Math.min(1, Math.max(count / averagedCount, ms / backpressure.backlogMs))
-    this.#updateMs.set(index, before + weight * (ms / count - before))
-  }
-
-  #backlogMsOf(index: LiveIndex): number {
-    return index.backlogCount * (this.#updateMs.get(index) ?? 0)
-  }
-
-  #isBehind(index: LiveIndex): boolean {
-    return index.builtShare === 1 && index.canStep && this.#backlogMsOf(index) > backpressure.backlogMs
   }
 
   #reportFailure(index: LiveIndex): void {

@@ -26,7 +26,7 @@
  * `first-keys`, `write-times`, `unit-writer`, `forwarder`, `call-window`, `messages`, `forwarded-calls`, `proxy-clients`,
  * `blocked-call`, `roll-calls` with `waking`, `follower-reads`, `linearizable-reads`, `read-reports`, `logged-settings`,
  * `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica: `log-events`, `log-tail`,
- * `recent-events`, `image-transfer`. For search indexes: `index-work`, `graph-files`.
+ * `recent-events`, `image-transfer`. For search indexes: `index-work`, `index-backlogs`, `graph-files`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'

@@ -146,7 +146,11 @@ test('the replies to the writers of an index that is behind wait for it, and tho
     return update.apply(engine, args)
   }
   void other(fill(900))
-  await story.cluster.until(() => routesOf(leader).indexWork?.isBehind === true, 'the index is behind', 2_000)
+  await story.cluster.until(
+    () => routesOf(leader).indexWork?.backlogs.isAnyBehind === true,
+    'the index is behind',
+    2_000,
+  )
   // An index that waits for its graphs does no steps.
   index.awaitsGraphs = true
   const replied: string[] = []
