@@ -2,7 +2,10 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Presence, Waiter } from '../../redis/server/index.ts'
 
-/** One attempt of a call that may block, at the leader. The attempt can end while its client stays connected and is retried. */
+/**
+ * One attempt of a call that may block, or of a forwarded query, at the leader. The attempt can end while its client stays
+ * connected and is retried.
+ */
 export class BlockedCall implements Waiter {
   /** The node to which the client is connected. */
   readonly node: NodeId

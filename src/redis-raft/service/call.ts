@@ -46,6 +46,16 @@ export function mayBlock({ batches }: Call): boolean {
   return first?.isTransaction === false && first.mayBlock
 }
 
+/** Whether the call has a search command outside of a transaction. Such a command can go on in the background for seconds. */
+export function mayRunLong({ batches }: Call): boolean {
+  return batches.some((batch) => !batch.isTransaction && batch.command.isSearch)
+}
+
+/** Whether the call's work should end when its client leaves. */
+export function isAbandonable(call: Call): boolean {
+  return mayBlock(call) || (mayRunLong(call) && !mayWrite(call))
+}
+
 export function mayWrite({ batches }: Call): boolean {
   return batches.some(hasWrite)
 }

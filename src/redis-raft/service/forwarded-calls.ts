@@ -2,7 +2,7 @@ import type { Time } from '../../base/io/index.ts'
 import { afterSteps, isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
 import { BlockedCall } from './blocked-call.ts'
-import { mayBlock, type Outcome } from './call.ts'
+import { isAbandonable, type Outcome } from './call.ts'
 import type { Leadership } from './leadership.ts'
 import {
   type NumberedCall,
@@ -38,7 +38,7 @@ type Respond = (response: Uint8Array) => boolean
 type Reject = (error: unknown) => void
 
 interface Attempt {
-  /** The blocked state of the call. Undefined until the call is decoded, and if it cannot block. */
+  /** Tells the running call that its client has left. Undefined until the call is decoded, and if it cannot be abandoned. */
   blocked: BlockedCall | undefined
   hasLeft: boolean
   /** Responds to the RPC that waits for this attempt. Undefined while none waits. */
@@ -205,7 +205,9 @@ export class ForwardedCalls {
     const { leadership, isReachable } = this.#options
     const proxy = origin.proxies.take(numbered.call)
     const call = callOf(proxy, numbered.call)
-    const blocked = mayBlock(call) ? new BlockedCall(origin.node, () => !isReachable(origin.node)) : undefined
+    const blocked = isAbandonable(call)
+      ? new BlockedCall(origin.node, () => !isReachable(origin.node))
+      : undefined
     attempt.blocked = blocked
     const ended = (outcome: Outcome<Uint8Array>): void => {
       origin.proxies.release(proxy)

@@ -4,7 +4,7 @@ import { assert, isQuorateError, type NodeId, noNode, PendingMap } from '../../b
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { CallResult } from '../log/index.ts'
-import { type Call, type Outcome, waitMsMax } from './call.ts'
+import { type Call, mayRunLong, type Outcome, waitMsMax } from './call.ts'
 import { pollMs } from './forwarded-calls.ts'
 import {
   bytesOf,
@@ -37,7 +37,7 @@ interface Attempt extends Target, NumberedCall {
   isTraced: boolean
   /** True once the log has named the attempt, which shows that it had effects. */
   hasRun: boolean
-  /** Aborts when the client has left. Like `mayHaveLeft`, it is set only for a call that may block. */
+  /** Aborts when the client has left. It is set only for a call that is then abandoned. */
   readonly gone: AbortSignal | undefined
   readonly mayHaveLeft: (() => boolean) | undefined
   readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
@@ -87,7 +87,7 @@ export class Forwarder {
   }
 
   /**
-   * Sends one attempt, and resolves with its outcome. `gone` cancels a blocked attempt. While `mayHaveLeft` returns true, roll
+   * Sends one attempt, and resolves with its outcome. `gone` cancels the attempt. While `mayHaveLeft` returns true, roll
    * calls do not report the client as connected.
    */
   send(
@@ -177,8 +177,9 @@ export class Forwarder {
   #enqueue(attempt: Attempt): void {
     const { leader, term, call, gone } = attempt
     const bytes = bytesOf(call)
-    // A blocked call would hold back the response to its whole bundle, and a bundle has no field for the age of a late write.
-    const isAlone = gone !== undefined || call.lateSinceMs !== undefined || bytes >= bundleBytesMax
+    // A call that waits would hold back the response to its whole bundle, and a bundle has no field for the age of a late write.
+    const isAlone =
+      gone !== undefined || mayRunLong(call) || call.lateSinceMs !== undefined || bytes >= bundleBytesMax
     if (isAlone || term !== this.#bundle?.term) this.#flush()
     if (isAlone) {
       this.#sendAlone(attempt)

@@ -2,7 +2,7 @@ import { type Logger, type NodeBudget, sleep, type Time, type Timer } from '../.
 import { RingQueue, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { Cursors, Indexes, type LiveIndex } from '../../redis/indexes/index.ts'
-import type { Request, SearchBackend, ServerState } from '../../redis/server/index.ts'
+import type { Request, SearchBackend, ServerState, Waiter } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import type { Call } from './call.ts'
 import { GraphFiles, type GraphFilesOptions } from './graph-files.ts'
@@ -27,12 +27,18 @@ interface IndexWorkOptions {
 interface LongQuery {
   readonly steps: Steps<Reply>
   readonly resolve: (replies: readonly Reply[]) => void
+  /** The client for which it runs. Undefined if it must reach its end without one. */
+  readonly waiter: Waiter | undefined
+  /** When the client was first seen to have left. */
+  leftMs: number | undefined
 }
 
 const sliceMs = 2
 /** A simulated clock stands still during work, so there a slice ends after this many steps, and its time passes afterwards. */
 const simulatedStepCount = 16
 const longQueryCountMax = 4_096
+/** A query ends this long after its client has left. Not at once, because a program like `nc` still reads the reply. */
+const abandonedMsMax = 1_000
 /** The work on a change begins after this time, so that the write is committed first, and later changes of its key join it. */
 const delayMs = 10
 
@@ -40,6 +46,7 @@ const tooManyQueries: Reply = { error: `TRYAGAIN This node already runs ${longQu
 const noMemory: Reply = {
   error: 'OOM This query needs more memory than the node has left. Ask for less at a time.',
 }
+const abandoned: Reply = { error: 'TRYAGAIN The query was ended, because its client seemed to have left' }
 const replicaEnded: Reply = { error: 'TRYAGAIN The replica of this node has stopped during the query' }
 const queryFailed: Reply = { error: 'ERR The query has failed on this node, whose log has the cause' }
 
@@ -88,7 +95,7 @@ export class IndexWork {
       allowsIndexes,
       hasExpired: (database) => replica.dataset.hasExpired(database, replica.nowMs),
       expireSome: (database) => replica.dataset.expireSomeIn(database),
-      runInSlices: (steps) => this.#runInSlices(steps),
+      runInSlices: (steps, waiter) => this.#runInSlices(steps, waiter),
     }
   }
 
@@ -134,11 +141,14 @@ export class IndexWork {
     this.#options.replica.measured.measureIndexes(undefined)
   }
 
-  #runInSlices(steps: Steps<Reply>): readonly Reply[] | Promise<readonly Reply[]> {
+  #runInSlices(
+    steps: Steps<Reply>,
+    waiter: Waiter | undefined,
+  ): readonly Reply[] | Promise<readonly Reply[]> {
     const reply = this.#advance(steps)
     if (reply !== undefined) return [reply]
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
-    const query = { steps, resolve }
+    const query = { steps, resolve, waiter, leftMs: undefined }
     if (this.#isStopped || !this.#queries.push(query))
       end(query, this.#isStopped ? replicaEnded : tooManyQueries)
     else void this.#run()
@@ -204,10 +214,19 @@ export class IndexWork {
   #runQuery(): boolean {
     const query = this.#queries.shift()
     if (query === undefined) return false
-    const reply = this.#options.budget?.isMemoryExhausted?.() === true ? noMemory : this.#advance(query.steps)
+    const reply = this.#refusalOf(query) ?? this.#advance(query.steps)
     if (reply === undefined) this.#queries.push(query)
     else end(query, reply)
     return true
+  }
+
+  /** Returns the error with which a query must end now. */
+  #refusalOf(query: LongQuery): Reply | undefined {
+    const { budget, time } = this.#options
+    if (budget?.isMemoryExhausted?.() === true) return noMemory
+    if (query.waiter?.gone.aborted !== true) return undefined
+    query.leftMs ??= time.monotonicMs()
+    return time.monotonicMs() - query.leftMs < abandonedMsMax ? undefined : abandoned
   }
 
   /** Gives a slice to the next index that has work. While a commit unit is half applied, the next tick goes on. */

@@ -128,6 +128,45 @@ test('a query that waits for a build holds up nobody, and shows the data of its 
   )
 })
 
+/** Returns a story whose index does no work on any node, so that each query waits at the leader. */
+async function storyWithStuckIndex(): Promise<Story> {
+  const story = await storyWith(fill(3_000), create)
+  for (const node of story.roles) {
+    await story.cluster.until(() => firstIndexOf(node) !== undefined, 'the node has the index')
+    present(firstIndexOf(node), 'it has the index').awaitsGraphs = true
+  }
+  return story
+}
+
+test('a long query ends soon after its client has left, also through a follower, and SLOWLOG has its whole time', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await storyWithStuckIndex()
+  const [leader, follower] = story.roles
+  const queryCount = (): number | undefined => routesOf(leader).indexWork?.longQueryCount
+  for (const node of [leader, follower]) {
+    const connection = await story.end(story.cluster.connect(node))
+    connection.call(all.split(' '), 100_000).catch(() => undefined)
+    await story.pass(1_200)
+    assert.equal(queryCount(), 1)
+    connection.close()
+    await story.pass(1_200)
+    assert.equal(queryCount(), 0)
+  }
+  assert.match(await story.run(leader, 'SLOWLOG GET 1'), / :2\d{6} \*6 FT.SEARCH /)
+})
+
+test('a long query through a follower does not delay the calls that are forwarded in the same turn', async () => {
+  const story = await storyWithStuckIndex()
+  const [, follower] = story.roles
+  const [query, other] = [await story.clientAt(follower), await story.clientAt(follower)]
+  const { scheduler } = story.cluster
+  const beganMs = scheduler.now
+  // Followers run neither of these themselves.
+  void query(cursor)
+  assert.equal(await story.end(other('DBSIZE')), ':3000')
+  assert.ok(scheduler.now - beganMs < 100, `${scheduler.now - beganMs} ms`)
+})
+
 test('the replies to the writers of an index that is behind wait for it, and those of other clients do not', async (t) => {
   if (isLeftOut(t)) return
   const story = await storyWith(create, count)

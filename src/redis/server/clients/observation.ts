@@ -120,9 +120,11 @@ function countPending(
   beganMs: number,
   replies: Promise<readonly Reply[]>,
 ): void {
-  count(client, request, beganMs, undefined)
+  // A query works until its reply, whereas a blocked command only waits.
+  const isWorking = request.command.isSearch
+  if (!isWorking) count(client, request, beganMs, undefined)
   replies.then(
-    ([reply]) => noteFailure(client, request, reply),
+    ([reply]) => (isWorking ? count(client, request, beganMs, reply) : noteFailure(client, request, reply)),
     () => statisticsOf(client, request).failed++,
   )
 }

@@ -1,6 +1,7 @@
 import type { Steps } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import type { Cursors, Indexes } from '../../indexes/index.ts'
+import type { Waiter } from './blocking.ts'
 
 /** The search indexes of a replica, as the commands of one engine use them. */
 export interface SearchBackend {
@@ -17,7 +18,7 @@ export interface SearchBackend {
   expireSome(database: number): void
   /**
    * Runs the first slice of a query in the present task, and returns the reply if that was enough. Otherwise the steps go on in
-   * the background, while other clients read and write.
+   * the background, while other clients read and write. They end with an error soon after the `waiter` has left.
    */
-  runInSlices(steps: Steps<Reply>): readonly Reply[] | Promise<readonly Reply[]>
+  runInSlices(steps: Steps<Reply>, waiter?: Waiter): readonly Reply[] | Promise<readonly Reply[]>
 }

@@ -48,7 +48,8 @@ export function runSearchCommand(call: Call, request: Request, context: Context)
   if (backend === undefined) return [noIndexes]
   const search = { call, request, context, backend }
   const query = needsEmptying(search) ? emptyIndex : queries[request.command.name]
-  if (query !== undefined && context === 'toplevel') return backend.runInSlices(query(search))
+  if (query !== undefined && context === 'toplevel')
+    return backend.runInSlices(query(search), query === emptyIndex ? undefined : call.waiter)
   const run = present(query ?? others[request.command.name], 'a search command has its code')
   return afterSteps<Reply, Replies>(run(search), (reply) => [reply])
 }
