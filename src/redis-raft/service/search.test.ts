@@ -160,10 +160,14 @@ test('a long query through a follower does not delay the calls that are forwarde
   const [, follower] = story.roles
   const [query, other] = [await story.clientAt(follower), await story.clientAt(follower)]
   const { scheduler } = story.cluster
-  const beganMs = scheduler.now
-  // Followers run neither of these themselves.
+  // Followers run neither of these themselves. After the pause, the node reads both in one turn.
+  follower.machine.pause()
   void query(cursor)
-  assert.equal(await story.end(other('DBSIZE')), ':3000')
+  const counted = other('DBSIZE')
+  await story.pass(5)
+  follower.machine.resume()
+  const beganMs = scheduler.now
+  assert.equal(await story.end(counted), ':3000')
   assert.ok(scheduler.now - beganMs < 100, `${scheduler.now - beganMs} ms`)
 })
 
