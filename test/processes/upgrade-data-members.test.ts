@@ -114,6 +114,9 @@ for (const release of chosenReleases.filter(({ features }) => features.includes(
     if (isLeftOut(t)) return
     const old = await releasedBuild(release)
     const { voter, member, restart, run, replies, copiesUser } = await startPair(t, old, old)
+    // The oldest releases take writes before they have copied the data, and the present one would then reply `LOADING`. A lock
+    // needs the vote of the member, which it gives only after the copy.
+    await replies(member, 'SET lock held NX', /^(\+OK|\$-1)$/)
     await replies(member, 'SET before yes', /OK/)
     await copiesUser('ann')
     for (const node of [member, voter]) await node.end('SIGKILL')
