@@ -49,7 +49,7 @@ export function* aggregate(
       args.at = read.end
     } else if (args.takes('ADDSCORES')) isScored = true
     else if (args.takes('WITHCURSOR')) cursor = readCursorOptions(args)
-    else request.readOption(args)
+    else request.readOption(args, args.keyword('FT.AGGREGATE'))
   }
   const result = yield* withTimeout(
     run(new Execution(snapshot, reader), request, steps, isScored),
@@ -113,11 +113,11 @@ function* matchesOf(execution: Execution): Generator<Match | undefined, void, vo
 function sourceOf(execution: Execution, dialect: number, isScored: boolean): Source<Match> {
   const { definition } = execution.snapshot
   function* loaded(match: Match, location: Location): Steps<Value | undefined> {
-    const document = yield* execution.load(match)
+    const document = execution.load(match)
     return document && (yield* operandAt(document, location, dialect))
   }
   function* allFields(match: Match): Steps<(readonly [string, Value])[]> {
-    const document = yield* execution.load(match)
+    const document = execution.load(match)
     const all = document === undefined ? [] : yield* allProperties(document, definition, dialect)
     return Array.from({ length: all.length / 2 }, (_, at) => [
       all[2 * at] as string,

@@ -31,9 +31,10 @@ export function* trimmed<Array extends Numbers>(array: Array, length: number): S
   return shorter
 }
 
-/** Returns the first index below `end` whose item is at least `value`, or `end`. The items ascend. */
-export function lowerBound(array: Uint16Array | Float64Array, end: number, value: number): number {
-  let [low, high] = [0, end]
+/** Returns the first index from `first` up to `end` whose item is at least `value`, or `end`. The items ascend. */
+export function lowerBound(array: Uint16Array | Float64Array, end: number, value: number, first = 0): number {
+  let low = first
+  let high = end
   while (low < high) {
     const middle = (low + high) >>> 1
     if ((array[middle] as number) < value) low = middle + 1

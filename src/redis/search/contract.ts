@@ -82,7 +82,7 @@ export interface Reader {
   /** Undefined if the client may read all keys, which is much faster. */
   readonly mayRead: ((key: string) => boolean) | undefined
   /** Returns the document that a key of the view had when the view was opened. */
-  load(key: string): Document | undefined | Steps<Document | undefined>
+  load(key: string): Document | undefined
   /** Reads a clock, for the option TIMEOUT. */
   nowMs(): number
 }

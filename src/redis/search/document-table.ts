@@ -26,6 +26,8 @@ export class DocumentTable {
   readonly lengths: Float32Array
   readonly frequencyMaxes: Float32Array
   readonly scores: Float32Array
+  /** Whether one of `scores` is not 1. */
+  hasScores = false
   /** The version of the index that deleted each document, or 0. Undefined until the first deletion. */
   deletedAt: Float64Array | undefined
   /** The place of each doc in the order of the keys. Undefined until the table is sealed. */
@@ -60,6 +62,7 @@ export class DocumentTable {
     this.lengths[doc] = length
     this.frequencyMaxes[doc] = frequencyMax
     this.scores[doc] = score
+    this.hasScores ||= score !== 1
     this.#keyHashes[doc] = keyHash
     const mask = this.#slots.length - 1
     let slot = keyHash & mask

@@ -1,5 +1,5 @@
 // One query on one snapshot: which documents match, with which scores and distances.
-import { present, type Steps, stepsOf } from '../../base/util/index.ts'
+import { present, type Steps } from '../../base/util/index.ts'
 import { Budget, withBudget } from '../json/index.ts'
 import { type Neighbors, type QueryOptions, vectorLimits } from '../vectors/index.ts'
 import { shown } from './arguments.ts'
@@ -15,7 +15,7 @@ import { punishDistance } from './proximity.ts'
 import { type VectorQuery, withProximity } from './query.ts'
 import { parseQuery } from './query-parser.ts'
 import type { Request } from './request.ts'
-import { noScorer, type Scorer, scorerNamed } from './scorers.ts'
+import { noScorer, type Scorer, scorerNamed, timesDocumentScore } from './scorers.ts'
 import { isVisible, type Match, type Part, partWithId, type Snapshot } from './snapshot.ts'
 import { firstWord } from './terms.ts'
 
@@ -79,16 +79,19 @@ export class Execution {
       takesBest: scorer.takesBest === true,
       work,
     })
+    if (hits.count === 0) return
     yield* keepReadable(snapshot, part, hits, this.reader.mayRead, work)
     if (scorer === noScorer) return
     finishScores(scorer, this.#scoreMax, part, hits)
     if (scorer.punishesDistance) yield* punishDistance(this.#words as Plan, hits, part, work)
   }
 
-  /** Returns the document of a match. It is undefined only if the reader has lost it. */
-  /** Returns the document of a match. The paths that read it share one budget, and count as work of the query. */
-  *load({ part, doc }: Match): Steps<Document | undefined> {
-    const document = yield* stepsOf(this.reader.load(part.documents.keys.at(doc)))
+  /**
+   * Returns the document of a match, which is undefined only if the reader has lost it. The paths that read it share one budget,
+   * and count as work of the query.
+   */
+  load({ part, doc }: Match, key: string = part.documents.keys.at(doc)): Document | undefined {
+    const document = this.reader.load(key)
     if (document?.type !== 'json') return document
     // A path pauses by itself, so only the limit matters here.
     const budget = new Budget((stepCount) => this.work.spend(pathStepUnits * stepCount))
@@ -294,6 +297,7 @@ function finishScores(
   { documents }: Part,
   { docs, scores, count }: Hits,
 ): void {
+  if (scorer.finish === timesDocumentScore && !documents.hasScores && scoreMax === 1) return
   for (let at = 0; at < count; at++)
     scores[at] = scorer.finish(scores[at] as number, documents, docs[at] as number) / scoreMax
 }

@@ -10,6 +10,10 @@ function roomFor(count: number): number {
   return 1 << (32 - Math.clz32(count))
 }
 
+function lowestBitOf(word: number): number {
+  return 31 - Math.clz32(word & -word)
+}
+
 /** Ascending docs with their scores. */
 export class Hits {
   readonly docs: Uint16Array
@@ -81,22 +85,29 @@ export class Hits {
 /** A set of docs with a score for each, which takes docs in any order. */
 export class Sums {
   readonly #bits: Int32Array
+  /** One bit for each word of `#bits` that is not 0, so that a set of few docs is quick to list and to empty. */
+  readonly #usedWords: Int32Array
   readonly #scores: Float64Array
 
   constructor(room: number) {
     this.#bits = new Int32Array((room >> 5) + 1)
+    this.#usedWords = new Int32Array((room >> 10) + 1)
     this.#scores = new Float64Array(room)
   }
 
   /** Returns an empty set for the docs below `count`. See `Hits.take`. */
   static take(count: number): Sums {
     const spare = spareSums.pop()
-    const sums = spare !== undefined && spare.#scores.length >= count ? spare : new Sums(roomFor(count))
-    sums.#bits.fill(0, 0, (count >> 5) + 1)
-    return sums
+    return spare !== undefined && spare.#scores.length >= count ? spare : new Sums(roomFor(count))
   }
 
   release(): void {
+    const usedWords = this.#usedWords
+    for (let at = 0; at < usedWords.length; at++) {
+      for (let used = usedWords[at] as number; used !== 0; used &= used - 1)
+        this.#bits[32 * at + lowestBitOf(used)] = 0
+      usedWords[at] = 0
+    }
     if (spareSums.length < spareCountMax) spareSums.push(this)
   }
 
@@ -108,7 +119,9 @@ export class Sums {
   add(hits: Hits, takesBest: boolean): void {
     hits.list()
     const { docs, scores, count } = hits
-    const [bits, sums] = [this.#bits, this.#scores]
+    const bits = this.#bits
+    const usedWords = this.#usedWords
+    const sums = this.#scores
     for (let at = 0; at < count; at++) {
       const doc = docs[at] as number
       const score = scores[at] as number
@@ -116,6 +129,7 @@ export class Sums {
       if ((word & (1 << doc)) === 0) sums[doc] = score
       else sums[doc] = takesBest ? Math.max(sums[doc] as number, score) : (sums[doc] as number) + score
       bits[doc >> 5] = word | (1 << doc)
+      usedWords[doc >> 10] = (usedWords[doc >> 10] as number) | (1 << (doc >> 5))
     }
   }
 
@@ -125,11 +139,14 @@ export class Sums {
     const sums = this.#scores
     let kept = 0
     if (hits.isAll) {
-      for (let at = 0; at <= count >> 5; at++) {
-        for (let word = this.#bits[at] as number; word !== 0; word &= word - 1) {
-          const doc = 32 * at + 31 - Math.clz32(word & -word)
-          docs[kept] = doc
-          scores[kept++] = sums[doc] as number
+      for (let group = 0; group <= count >> 10; group++) {
+        for (let used = this.#usedWords[group] as number; used !== 0; used &= used - 1) {
+          const at = 32 * group + lowestBitOf(used)
+          for (let word = this.#bits[at] as number; word !== 0; word &= word - 1) {
+            const doc = 32 * at + lowestBitOf(word)
+            docs[kept] = doc
+            scores[kept++] = sums[doc] as number
+          }
         }
       }
     } else {

@@ -23,6 +23,9 @@ const sortUnits = 16
 
 /** Shorter keys come first, so that `doc:9` is before `doc:10`, as it was probably written. */
 export function compareKeys(one: Part, doc: number, other: Part, otherDoc: number, work: Work): number {
+  const { keyRanks } = one.documents
+  if (one === other && keyRanks !== undefined)
+    return (keyRanks[doc] as number) - (keyRanks[otherDoc] as number)
   return one.documents.keys.compareBySize(doc, other.documents.keys, otherDoc, work)
 }
 

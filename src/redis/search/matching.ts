@@ -1,6 +1,7 @@
 // Runs a plan on one part. Each node narrows a list of hits, and adds what it contributes to their scores.
 import { type Steps, unreachable } from '../../base/util/index.ts'
 import { metersBetween } from '../commands/index.ts'
+import { lowerBound } from './arrays.ts'
 import type { Column } from './column.ts'
 import { Hits, Sums } from './hits.ts'
 import { lookupUnits, type Work } from './limits.ts'
@@ -41,6 +42,7 @@ export function* narrow(plan: Plan, hits: Hits, matching: Matching): Steps<void>
         yield* keepNear(plan.plans, plan.proximity, hits, part, work)
       return
     case 'or': {
+      if (plan.plans.length === 0) return hits.setCount(0)
       const sums = yield* unite(plan.plans, hits, matching)
       sums.narrow(hits)
       return sums.release()
@@ -74,11 +76,7 @@ function* unite(plans: readonly Plan[], hits: Hits, matching: Matching): Steps<S
     if (plan.kind === 'term') {
       const index = plan.indexes[part.number] as number
       if (index >= 0) {
-        const postings = part.terms.postingsOf(index)
-        // Reading all postings of a term costs less than seeking each hit, unless the hits are far fewer.
-        if (hits.isAll || postings.end - postings.first < 2 * hits.count) own.setAll(part.count)
-        else own.copyDocs(hits)
-        narrowByPostings(plan, postings, own, matching)
+        findPostings(plan, part.terms.postingsOf(index), hits, own, matching)
         sums.add(own, matching.takesBest)
       }
       if (work.spend(index < 0 ? 4 : lookupUnits + own.count)) yield
@@ -97,47 +95,65 @@ function narrowByTerm(plan: TermPlan, hits: Hits, matching: Matching): void {
   const { terms, number } = matching.part
   const index = plan.indexes[number] as number
   if (index < 0) hits.setCount(0)
-  else narrowByPostings(plan, terms.postingsOf(index), hits, matching)
+  else findPostings(plan, terms.postingsOf(index), hits, hits, matching)
 }
 
-function narrowByPostings(
+/**
+ * Writes the hits that have a term to `found`, with what the term contributes to their scores. If `found` is `hits`, that is
+ * added to the scores so far. Whichever of the two lists is behind jumps ahead, so the shorter one decides the work.
+ */
+function findPostings(
   { weights, gain }: TermPlan,
   { store: { postings }, first, end }: Postings,
   hits: Hits,
+  found: Hits,
   { part, curve: { saturation, base, perLength }, work }: Matching,
 ): void {
   const { docs, scores, count, isAll } = hits
+  const { docs: foundDocs, scores: foundScores } = found
   const { lengths } = part.documents
+  const addsToScores = found === hits && !isAll
   let kept = 0
-  for (let at = first, hit = 0; at < end; hit++) {
-    let doc: number
-    let score = 0
+  for (let at = first, hit = 0; at < end;) {
+    const doc = docOf(postings[at] as number)
     if (isAll) {
-      doc = docOf(postings[at] as number)
       if (doc >= count) break
     } else {
-      if (hit === count) break
-      doc = docs[hit] as number
-      score = scores[hit] as number
-      at = seek(postings, at, end, doc)
+      if ((docs[hit] as number) < doc) hit = seekDoc(docs, hit, count, doc)
+      if (hit >= count) break
+      if (docs[hit] !== doc) {
+        at = seek(postings, at + 1, end, docs[hit] as number)
+        continue
+      }
     }
     let frequency = 0
     let isFound = false
-    for (; at < end && docOf(postings[at] as number) === doc; at++) {
+    do {
       const posting = postings[at] as number
       const weight = weights[fieldOf(posting)] as number
       if (weight < 0) continue
       isFound = true
       frequency += weight * (countOf(posting) || 1)
-    }
+    } while (++at < end && docOf(postings[at] as number) === doc)
     if (!isFound) continue
+    let score = addsToScores ? (scores[hit] as number) : 0
     if (gain > 0)
       score += (gain * frequency) / (saturation * frequency + base + perLength * (lengths[doc] as number))
-    docs[kept] = doc
-    scores[kept++] = score
+    foundDocs[kept] = doc
+    foundScores[kept++] = score
   }
-  work.add(2 * (isAll ? end - first : count))
-  hits.setCount(kept)
+  work.add(isAll ? 2 * (end - first) : 4 * Math.min(count, end - first))
+  found.setCount(kept)
+}
+
+/** Like `seek`, in a list of docs. The one at `first` must be less than `doc`. */
+function seekDoc(docs: Uint16Array, first: number, end: number, doc: number): number {
+  let low = first
+  for (let stride = 1; ; stride *= 2) {
+    if (low + stride >= end || (docs[low + stride] as number) >= doc)
+      return stride === 1 ? low + 1 : lowerBound(docs, Math.min(end, low + stride), doc, low + 1)
+    low += stride
+  }
 }
 
 function addToAll(

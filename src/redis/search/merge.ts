@@ -22,7 +22,7 @@ interface TermReader {
 }
 
 /** Returns the merged segment. Documents may be deleted between the steps, and the last step takes those deletions over. */
-export function* merge(segments: readonly Segment[]): Steps<Segment> {
+export function* merge(segments: readonly Segment[], seed: number): Steps<Segment> {
   const work = new Work()
   let count = 0
   const sources = segments.map((segment): Source => {
@@ -34,7 +34,7 @@ export function* merge(segments: readonly Segment[]): Steps<Segment> {
   })
   assert(count <= docCountMax, 'a doc has 16 bits')
   const documents = yield* mergeDocuments(sources, count, work)
-  const terms = yield* mergeTerms(sources, work)
+  const terms = yield* mergeTerms(sources, seed, work)
   const columns: (Column | undefined)[] = []
   for (let field = 0; sources.some((source) => field < source.columns.length); field++)
     columns.push(yield* mergeColumns(sources, field, work))
@@ -64,7 +64,7 @@ function* mergeDocuments(sources: readonly Source[], count: number, work: Work):
   return merged
 }
 
-function* mergeTerms(sources: readonly Source[], work: Work): Steps<SealedTerms> {
+function* mergeTerms(sources: readonly Source[], seed: number, work: Work): Steps<SealedTerms> {
   const counts = sources.map(({ terms }) => terms.counts())
   const total = (name: Exclude<keyof TermCounts, 'isWide'>): number => sumOf(counts, (one) => one[name])
   const merged = new SealedTerms({
@@ -93,7 +93,7 @@ function* mergeTerms(sources: readonly Source[], work: Work): Steps<SealedTerms>
     }
     merged.endTerm(least)
   }
-  yield* merged.trim()
+  yield* merged.seal(seed, work)
   return merged
 }
 

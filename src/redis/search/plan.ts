@@ -168,7 +168,8 @@ export class Planner {
 
   *#term(text: string, weights: readonly number[], weight: number): Steps<Plan> {
     const { snapshot, work } = this.#context
-    const indexes = snapshot.parts.map(({ terms }) => terms.find(text))
+    const hash = seededHashOf(snapshot.seed, text)
+    const indexes = snapshot.parts.map(({ terms }) => terms.find(text, hash))
     if (work.spend((indexes.length + 1) * (2 * lookupUnits + text.length))) yield
     return yield* this.#weigh(text, indexes, weights, weight)
   }

@@ -1,13 +1,13 @@
 // Finds the first matches of a query in the order of their scores or of a property, and counts all. Keys break the ties.
 import type { Steps } from '../../base/util/index.ts'
 import { shown } from './arguments.ts'
-import { indexesBy } from './arrays.ts'
 import type { Execution } from './execution.ts'
 import { Hits } from './hits.ts'
 import { compareKeys } from './key-order.ts'
 import { beyondLimit, limits, lookupUnits, Refused, type Work } from './limits.ts'
 import { propertyAt } from './properties.ts'
 import { type Field, sortsFolded } from './schema.ts'
+import { docCountMax } from './segment.ts'
 import type { Match, Part } from './snapshot.ts'
 import { foldCase } from './words.ts'
 
@@ -31,13 +31,14 @@ interface SortSource {
 type Compare = (one: Ranked, other: Ranked, work: Work) => number
 
 const loadUnits = 16 * lookupUnits
-const spareCount = 32
+/** The work of one comparison in the heap, besides that of its texts. */
+const siftUnits = 16
 
-/** Keeps the first `count` of the matches that it is offered. It sorts whenever it has twice as many. */
+/** Keeps the first `count` of the matches that it is offered, in a binary heap with the last of them on top. */
 class Leaders {
-  matches: Ranked[] = []
-  /** The last of the leaders after a sort that has dropped some. Only a match before it can still become one. */
+  /** The last of the leaders, once there are `count` of them. Only a match before it can still become one. */
   last: Ranked | undefined
+  readonly #heap: Ranked[] = []
   #textBytes = 0
   readonly #count: number
   readonly #compare: Compare
@@ -50,32 +51,55 @@ class Leaders {
   }
 
   isBeforeLast(match: Ranked): boolean {
-    return this.last === undefined || this.#compare(match, this.last, this.#work) < 0
+    return this.last === undefined || this.#isBefore(match, this.last)
   }
 
-  /** The match must come before `last`. Returns whether the caller must call `sort` now. */
-  offer(match: Ranked): boolean {
-    this.#textBytes += sizeOf(match)
-    return this.matches.push(match) >= 2 * this.#count + spareCount || this.#textBytes > 2 * limits.replyBytes
-  }
-
-  *sort(): Steps<void> {
-    const { matches } = this
-    const [compare, work] = [this.#compare, this.#work]
-    const order = yield* indexesBy(
-      matches.length,
-      (one, other) => compare(matches[one] as Ranked, matches[other] as Ranked, work),
-      work,
-    )
-    this.matches = []
-    for (const index of order.subarray(0, this.#count)) {
-      this.matches.push(matches[index] as Ranked)
-      if (work.spend(16)) yield
-    }
-    if (matches.length >= this.#count) this.last = this.matches.at(-1)
-    if (this.#textBytes > 0) this.#textBytes = this.matches.reduce((sum, match) => sum + sizeOf(match), 0)
+  /** The match must come before `last`. */
+  add(match: Ranked): void {
+    const heap = this.#heap
+    this.#textBytes += sizeOf(match) - (this.last === undefined ? 0 : sizeOf(this.last))
     if (this.#textBytes > limits.replyBytes)
       throw beyondLimit('The texts of SORTBY', limits.replyBytes, 'bytes')
+    if (this.last === undefined) this.#push(match)
+    else this.#replaceTop(match, heap.length)
+    if (heap.length === this.#count) this.last = heap[0]
+  }
+
+  /** Returns the leaders in their order. No match may be added afterwards. */
+  *sorted(): Steps<readonly Ranked[]> {
+    const heap = this.#heap
+    for (let end = heap.length - 1; end > 0; end--) {
+      const top = heap[0] as Ranked
+      this.#replaceTop(heap[end] as Ranked, end)
+      heap[end] = top
+      if (this.#work.spend(0)) yield
+    }
+    return heap
+  }
+
+  #push(match: Ranked): void {
+    const heap = this.#heap
+    let at = heap.push(match) - 1
+    for (; at > 0 && this.#isBefore(heap[(at - 1) >> 1] as Ranked, match); at = (at - 1) >> 1)
+      heap[at] = heap[(at - 1) >> 1] as Ranked
+    heap[at] = match
+  }
+
+  /** The heap has the places below `end`. */
+  #replaceTop(match: Ranked, end: number): void {
+    const heap = this.#heap
+    let at = 0
+    for (let child = 1; child < end; at = child, child = 2 * at + 1) {
+      if (child + 1 < end && this.#isBefore(heap[child] as Ranked, heap[child + 1] as Ranked)) child++
+      if (this.#isBefore(heap[child] as Ranked, match)) break
+      heap[at] = heap[child] as Ranked
+    }
+    heap[at] = match
+  }
+
+  #isBefore(one: Ranked, other: Ranked): boolean {
+    this.#work.add(siftUnits)
+    return this.#compare(one, other, this.#work) < 0
   }
 }
 
@@ -103,13 +127,12 @@ export function* rank(
   for (const part of isReversed ? parts.toReversed() : parts) {
     yield* execution.match(part, hits)
     total += hits.count
-    if (count === 0) continue
+    if (count === 0 || hits.count === 0) continue
     if (source === undefined) yield* offerByScore(leaders, part, hits, execution)
     else yield* offerByValue(leaders, part, hits, execution, source, isReversed)
   }
   hits.release()
-  yield* leaders.sort()
-  return { total, ranked: leaders.matches }
+  return { total, ranked: yield* leaders.sorted() }
 }
 
 function* offerByScore(
@@ -118,24 +141,32 @@ function* offerByScore(
   { docs, scores, count }: Hits,
   { work }: Execution,
 ): Steps<void> {
+  const { keyRanks } = part.documents
+  // A doc whose key has this rank, or a later one, is known to lose a tie with the last leader. Many docs of a tag have one score.
+  let losingRank = docCountMax
+  let threshold = Number.NEGATIVE_INFINITY
   for (let at = 0; ; at++) {
     const { last } = leaders
-    at = firstAtLeast(scores, at, count, last?.score ?? Number.NEGATIVE_INFINITY)
+    if (last !== undefined && last.score !== threshold) {
+      threshold = last.score
+      losingRank = docCountMax
+    }
+    for (; at < count; at++) {
+      const score = scores[at] as number
+      if (score > threshold) break
+      if (
+        score === threshold &&
+        (keyRanks === undefined || (keyRanks[docs[at] as number] as number) < losingRank)
+      )
+        break
+    }
     if (at === count) return
     const doc = docs[at] as number
-    const score = scores[at] as number
-    if (score !== last?.score || compareKeys(part, doc, last.part, last.doc, work) < 0) {
-      work.add(lookupUnits)
-      if (leaders.offer({ part, doc, score, value: undefined })) yield* leaders.sort()
-    }
-    if (work.spend(0)) yield
+    const match = { part, doc, score: scores[at] as number, value: undefined }
+    if (leaders.isBeforeLast(match)) leaders.add(match)
+    else losingRank = keyRanks?.[doc] ?? docCountMax
+    if (work.spend(lookupUnits)) yield
   }
-}
-
-function firstAtLeast(scores: Float64Array, first: number, end: number, threshold: number): number {
-  let at = first
-  while (at < end && (scores[at] as number) < threshold) at++
-  return at
 }
 
 function* offerByValue(
@@ -158,7 +189,7 @@ function* offerByValue(
     const match = { part, doc, score: scores[at] as number, value }
     if (leaders.isBeforeLast(match)) {
       units += lookupUnits
-      if (leaders.offer(match)) yield* leaders.sort()
+      leaders.add(match)
     }
     if (execution.work.spend(units)) yield
   }
@@ -188,7 +219,7 @@ export function columnValue(
 
 /** Returns the value of a field as it is sorted, from the document. */
 export function* loadSortValue(execution: Execution, match: Match, field: Field): Steps<string | undefined> {
-  const document = yield* execution.load(match)
+  const document = execution.load(match)
   const text = (document && (yield* propertyAt(document, field))) ?? undefined
   if (text === undefined || !sortsFolded(field)) return text
   if (text.length > limits.termBytes) throw beyondLimit('A sorted text', limits.termBytes, 'bytes')

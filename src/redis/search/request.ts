@@ -41,9 +41,8 @@ export class Request implements QueryOptions {
     this.#definition = definition
   }
 
-  /** Takes the next option. Throws `Refused` if it is none of the shared ones. */
-  readOption(args: Arguments): void {
-    const option = args.keyword('the query')
+  /** Takes the arguments of the option that was taken last. Throws `Refused` if it is none of the shared ones. */
+  readOption(args: Arguments, option: string): void {
     if (option === 'DIALECT') this.dialect = args.integer(option, 1, dialectMax)
     else if (option === 'PARAMS') this.#readParameters(args.list(option))
     else if (option === 'VERBATIM') this.isVerbatim = true

@@ -33,6 +33,8 @@ const [k1, b] = [1.2, 0.75]
 const linear: Curve = { saturation: 0, base: 1, perLength: 0 }
 export const tanhFactorDefault = 4
 
+export const timesDocumentScore: Scorer['finish'] = (sum, { scores }, doc) => sum * (scores[doc] as number)
+
 const bm25: Scorer = {
   gainOf: (termCount, documentCount) =>
     (k1 + 1) * Math.log(1 + (documentCount - termCount + 0.5) / (termCount + 0.5)),
@@ -42,7 +44,7 @@ const bm25: Scorer = {
     base: k1 * (1 - b),
     perLength: average > 0 ? (k1 * b) / average : 0,
   }),
-  finish: (sum, { scores }, doc) => sum * (scores[doc] as number),
+  finish: timesDocumentScore,
 }
 const tfIdf: Scorer = {
   gainOf: (termCount, documentCount) =>
@@ -73,7 +75,7 @@ const scorers = new Map<string, Scorer>([
     {
       ...tfIdf,
       curveOf: (average) => ({ saturation: 1, base: Math.fround(k1) * (0.5 + 0.5 * average), perLength: 0 }),
-      finish: bm25.finish,
+      finish: timesDocumentScore,
     },
   ],
   ['DISMAX', { gainOf: () => 1, gainOfAll: 1, curveOf: () => linear, finish: (sum) => sum, takesBest: true }],
@@ -89,6 +91,6 @@ export function scorerNamed(name: string, tanhFactor: number): Scorer {
   if (capitals !== 'BM25STD.TANH') throw new Refused(`No such scorer ${shown(name)}`)
   return {
     ...bm25,
-    finish: (sum, documents, doc) => Math.tanh(bm25.finish(sum, documents, doc) / tanhFactor),
+    finish: (sum, documents, doc) => Math.tanh(timesDocumentScore(sum, documents, doc) / tanhFactor),
   }
 }

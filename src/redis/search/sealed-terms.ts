@@ -1,6 +1,7 @@
 import type { Steps } from '../../base/util/index.ts'
+import { seededHashOf } from '../structures/index.ts'
 import { TextList, trimmed } from './arrays.ts'
-import { unitsPerStep, type Work } from './limits.ts'
+import { lookupUnits, unitsPerStep, type Work } from './limits.ts'
 import { countOf, docOf, PostingStore, type Postings, withDoc } from './postings.ts'
 
 /** How much a dictionary with its postings holds. */
@@ -21,6 +22,8 @@ export class SealedTerms {
   /** The postings of term `i` are those from `#offsets[i]` up to `#offsets[i + 1]`. */
   #offsets: Int32Array
   #docCounts: Uint16Array
+  /** A hash table with linear probing. A slot has the index of a term plus one, or 0. */
+  #slots = new Int32Array(1)
 
   /** The counts are upper bounds. */
   constructor({ termCount, termSize, postingCount, positionCount, isWide }: TermCounts) {
@@ -42,9 +45,8 @@ export class SealedTerms {
   }
 
   heldBytes(): number {
-    return (
-      this.texts.heldBytes() + this.store.heldBytes() + this.#offsets.byteLength + this.#docCounts.byteLength
-    )
+    const numberBytes = this.#offsets.byteLength + this.#docCounts.byteLength + this.#slots.byteLength
+    return this.texts.heldBytes() + this.store.heldBytes() + numberBytes
   }
 
   /** Returns the index of the first term that does not sort before `text`. */
@@ -58,10 +60,15 @@ export class SealedTerms {
     return low
   }
 
-  /** Returns the index of a term, or -1. */
-  find(text: string): number {
-    const index = this.lowerBound(text)
-    return index < this.texts.count && this.texts.compare(index, text) === 0 ? index : -1
+  /** Returns the index of a term, or -1. `hash` is its `seededHashOf`, with the seed that `seal` got. */
+  find(text: string, hash: number): number {
+    const slots = this.#slots
+    const mask = slots.length - 1
+    for (let slot = hash & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const index = (slots[slot] as number) - 1
+      if (this.texts.compare(index, text) === 0) return index
+    }
+    return -1
   }
 
   postingsOf(index: number): Postings {
@@ -115,10 +122,21 @@ export class SealedTerms {
     this.#offsets[index + 1] = count
   }
 
-  *trim(): Steps<void> {
+  /** Ends the additions. */
+  *seal(seed: number, work: Work): Steps<void> {
     yield* this.texts.trim()
     yield* this.store.trim()
     this.#offsets = yield* trimmed(this.#offsets, this.texts.count + 1)
     this.#docCounts = yield* trimmed(this.#docCounts, this.texts.count)
+    const slots = new Int32Array(2 ** Math.ceil(Math.log2(1.5 * this.texts.count + 1)))
+    const mask = slots.length - 1
+    for (let index = 0; index < this.texts.count; index++) {
+      const text = this.texts.at(index)
+      let slot = seededHashOf(seed, text) & mask
+      while (slots[slot] !== 0) slot = (slot + 1) & mask
+      slots[slot] = index + 1
+      if (work.spend(lookupUnits + text.length)) yield
+    }
+    this.#slots = slots
   }
 }

@@ -18,6 +18,9 @@ interface Returned {
   readonly location: Location | undefined
 }
 
+/** The names and values of a result, alternating. */
+type Content = readonly (string | null)[]
+
 interface SearchOptions {
   offset: number
   count: number
@@ -28,6 +31,7 @@ interface SearchOptions {
 }
 
 const flags = ['NOCONTENT', 'WITHSCORES', 'WITHSORTKEYS', 'WITHPAYLOADS']
+const nothing: Content = []
 const distanceDigitCount = 12
 /** The estimated memory of an item of a reply, without its characters. */
 const itemBytes = 32
@@ -46,13 +50,14 @@ export function* search(snapshot: Snapshot, texts: readonly string[], reader: Re
   }
   while (args.hasMore()) {
     if (args.at > limits.argumentCount) throw beyondLimit('A query', limits.argumentCount, 'arguments')
-    if (flags.includes(args.peek())) options.flags.add(args.keyword('FT.SEARCH'))
-    else if (args.takes('LIMIT')) readLimit(args, options)
-    else if (args.takes('SORTBY')) options.order = readOrder(args)
-    else if (args.takes('RETURN')) options.returned = yield* readReturned(args.list('RETURN'), snapshot)
-    else if (args.takes('FILTER')) request.readRange(args)
-    else if (args.takes('GEOFILTER')) request.readCircle(args)
-    else request.readOption(args)
+    const option = args.keyword('FT.SEARCH')
+    if (flags.includes(option)) options.flags.add(option)
+    else if (option === 'LIMIT') readLimit(args, options)
+    else if (option === 'SORTBY') options.order = readOrder(args)
+    else if (option === 'RETURN') options.returned = yield* readReturned(args.list(option), snapshot)
+    else if (option === 'FILTER') request.readRange(args)
+    else if (option === 'GEOFILTER') request.readCircle(args)
+    else request.readOption(args, option)
   }
   return yield* withTimeout(answer(new Execution(snapshot, reader), request, options), request, reader)
 }
@@ -88,34 +93,49 @@ function* readReturned(list: readonly string[], { definition }: Snapshot): Steps
 function* answer(execution: Execution, request: Request, options: SearchOptions): Steps<Reply> {
   const { offset, count, order, returned, flags } = options
   const { version } = execution.reader
-  const { payloadField } = execution.snapshot.definition
+  const { definition } = execution.snapshot
+  const { payloadField } = definition
   yield* execution.prepare(request, count > 0 && (order === undefined || flags.has('WITHSCORES')))
   const { total, ranked } = yield* rank(execution, order, offset + count)
   const hasContent = !flags.has('NOCONTENT') && returned?.length !== 0
   const needsDocument =
     flags.has('WITHPAYLOADS') ||
     (hasContent && (returned?.some(({ property }) => !execution.distances.has(property)) ?? true))
+  const [hasScores, hasPayloads, hasSortKeys] = ['WITHSCORES', 'WITHPAYLOADS', 'WITHSORTKEYS'].map((flag) =>
+    flags.has(flag),
+  )
+  const listed = returned ?? impliedProperties(execution, order)
   const results: Reply[] = version === 2 ? [total] : []
+  let items = results
+  const add = (name: string, item: Reply): unknown =>
+    version === 2 ? items.push(item) : items.push({ status: name }, item)
   let bytes = 0
   for (let at = offset; at < ranked.length; at++) {
     const match = ranked[at] as Ranked
     const key = match.part.documents.keys.at(match.doc)
-    const document = needsDocument ? yield* execution.load(match) : undefined
-    const content = hasContent ? yield* contentOf(execution, match, document, options, request.dialect) : []
-    const items: Reply[] = []
-    const add = (name: string, item: Reply): unknown =>
-      version === 2 ? results.push(item) : items.push({ status: name }, item)
+    const document = needsDocument ? execution.load(match, key) : undefined
+    let content =
+      hasContent && listed.length > 0
+        ? yield* valuesOf(execution, match, document, listed, request.dialect)
+        : nothing
+    if (hasContent && returned === undefined && document !== undefined) {
+      const all = yield* allProperties(document, definition, request.dialect)
+      content = content.length === 0 ? all : content.concat(all)
+    }
+    if (version === 3) items = []
     add('id', key)
-    if (flags.has('WITHSCORES')) add('score', { double: match.score })
-    if (flags.has('WITHPAYLOADS'))
+    if (hasScores) add('score', { double: match.score })
+    if (hasPayloads)
       add('payload', (document && payloadField && (yield* propertyAt(document, payloadField))) ?? null)
-    if (flags.has('WITHSORTKEYS')) add('sortkey', sortKeyOf(match))
-    if (hasContent) add('extra_attributes', { map: content })
-    if (version === 3) results.push({ map: [...items, { status: 'values' }, []] })
-    bytes += content.reduce(
-      (sum: number, text) => sum + itemBytes + (text?.length ?? 0),
-      itemBytes + key.length,
-    )
+    if (hasSortKeys) add('sortkey', sortKeyOf(match))
+    // RESP2 has a list for a map, and lists of strings are written fastest.
+    if (hasContent) add('extra_attributes', version === 2 ? content : { map: content })
+    if (version === 3) {
+      add('values', [])
+      results.push({ map: items })
+    }
+    bytes += itemBytes + key.length
+    for (const text of content) bytes += itemBytes + (text?.length ?? 0)
     if (bytes > limits.replyBytes) throw beyondLimit('A reply', limits.replyBytes, 'bytes')
     if (execution.work.spend(lookupUnits * (4 + (needsDocument ? 8 : 0) + content.length))) yield
   }
@@ -139,29 +159,25 @@ function sortKeyOf({ value }: Ranked): Reply {
   return typeof value === 'number' ? `#${formatDouble(value)}` : `$${value}`
 }
 
-/** Returns the names and values of a result, alternating. */
-function* contentOf(
+/** Returns those of the listed properties that a match has. */
+function* valuesOf(
   execution: Execution,
   match: Ranked,
   document: Document | undefined,
-  { returned, order }: SearchOptions,
+  listed: readonly Returned[],
   dialect: number,
-): Steps<readonly (string | null)[]> {
-  const { definition } = execution.snapshot
+): Steps<Content> {
   const content: (string | null)[] = []
-  const distanceOf = (property: string): string | undefined => {
+  for (const { property, name, location } of listed) {
     const distance = execution.distances.get(property)?.[match.part.number]?.get(match.doc)
-    return distance === undefined ? undefined : formatDouble(Number(distance.toPrecision(distanceDigitCount)))
-  }
-  for (const { property, name, location } of returned ?? impliedProperties(execution, order)) {
     const value =
-      distanceOf(property) ?? (document && location && (yield* propertyAt(document, location, dialect)))
+      distance === undefined
+        ? document && location && (yield* propertyAt(document, location, dialect))
+        : formatDouble(Number(distance.toPrecision(distanceDigitCount)))
     if (value !== undefined) content.push(name, value)
     if (execution.work.spend(lookupUnits + (value?.length ?? 0) / 16)) yield
   }
-  if (returned !== undefined || document === undefined) return content
-  const all = yield* allProperties(document, definition, dialect)
-  return content.length === 0 ? all : content.concat(all)
+  return content
 }
 
 /** Returns what a reply has before the whole document: the distances, and the sorted property unless the document has it. */

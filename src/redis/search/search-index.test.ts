@@ -175,7 +175,7 @@ test('a hidden document shows in no total, group, neighbour, tag or error', () =
   keys.settle()
   const hidden = { mayRead: (key: string) => /^openx*$/.test(key) }
   const nearest = ['*=>[KNN 1 @v $v AS d]', 'RETURN', '1', 'd', 'PARAMS', '2', 'v', blobOf(0)]
-  assert.deepEqual(keys.search(nearest, hidden), [1, 'open', { map: ['d', '9'] }])
+  assert.deepEqual(keys.search(nearest, hidden), [1, 'open', ['d', '9']])
   assert.deepEqual(keys.search(['*', 'LIMIT', '0', '0'], hidden), [1])
   assert.doesNotMatch(writeReply(keys.aggregate(['*', 'GROUPBY', '1', '@g'], hidden), 2), /secret/)
   keys.withView((view) => {

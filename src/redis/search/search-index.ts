@@ -16,7 +16,7 @@ import {
   type SegmentSizes,
   usualSizes,
 } from './segment.ts'
-import { type Failures, type Part, wholeIndex } from './snapshot.ts'
+import { type Failures, type Part, type Snapshot, wholeIndex } from './snapshot.ts'
 import { VectorFields } from './vector-fields.ts'
 import { viewOf } from './view.ts'
 import { ownCopy } from './words.ts'
@@ -68,6 +68,8 @@ class SearchIndex implements Index {
   /** The sum of `fixedPointOf` for the lengths. It is exact, so it does not depend on the order of the updates. */
   #length = 0n
   #isUpdating = false
+  /** The snapshot of the last view. It serves further views until the version or the segments change. */
+  #snapshot: Snapshot | undefined
   /** The versions of the open views, oldest first. */
   readonly #views = new Set<{ readonly version: number }>()
   readonly #failures = new Map<number, Failures>()
@@ -110,8 +112,10 @@ class SearchIndex implements Index {
       }
       this.#delete(key, keyHash)
       // Deleting all documents must free the memory, although no insertion fills the open segment.
-      if (this.documentCount === 0 && this.#open.documents.count > 0) this.#open = this.#newSegment()
-      else if (hasManyDeleted(this.#open) && bytesOf(this.#open) >= earlyCloseShare * this.#sizes.openBytes)
+      if (this.documentCount === 0 && this.#open.documents.count > 0) {
+        this.#open = this.#newSegment()
+        this.#snapshot = undefined
+      } else if (hasManyDeleted(this.#open) && bytesOf(this.#open) >= earlyCloseShare * this.#sizes.openBytes)
         this.#closeOpen()
     } finally {
       this.#isUpdating = false
@@ -124,13 +128,20 @@ class SearchIndex implements Index {
   }
 
   openView(): View {
+    if (this.#snapshot?.version !== this.#version) this.#snapshot = this.#takeSnapshot()
+    const view = { version: this.#version }
+    this.#views.add(view)
+    return viewOf(this.#snapshot, () => this.#views.delete(view))
+  }
+
+  #takeSnapshot(): Snapshot {
     const parts: Part[] = []
     for (const { documents, terms, columns } of [...this.#closed, this.#open]) {
       const { count, deletedCount } = documents
       if (count > deletedCount)
         parts.push({ documents, terms, columns, number: parts.length, count, hasDeleted: deletedCount > 0 })
     }
-    const snapshot = {
+    return {
       definition: this.definition,
       parts,
       version: this.#version,
@@ -140,8 +151,6 @@ class SearchIndex implements Index {
       vectors: this.#vectors.indexes,
       failures: this.#failures,
     }
-    this.#views.add(snapshot)
-    return viewOf(snapshot, () => this.#views.delete(snapshot))
   }
 
   saveGraphs(): Steps<readonly Uint8Array[]> {
@@ -234,13 +243,14 @@ class SearchIndex implements Index {
       return
     }
     const isEmpty = sources.every(({ documents }) => documents.deletedCount === documents.count)
-    const merged = isEmpty ? [] : [yield* merge(sources)]
+    const merged = isEmpty ? [] : [yield* merge(sources, this.#seed)]
     this.#setClosed(
       this.#closed.toSpliced(this.#closed.indexOf(sources[0] as Segment), sources.length, ...merged),
     )
   }
 
   #setClosed(segments: readonly Segment[]): void {
+    this.#snapshot = undefined
     this.#closed = segments
     this.#closedBytes = segments.reduce((sum, segment) => sum + bytesOf(segment), 0)
     this.#unsealedCount = segments.filter(({ terms }) => !terms.isSorted).length
