@@ -95,6 +95,16 @@ test('a leader that has missed the end of a limit keeps all keys', async (t) => 
   assert.equal(await story.keepsAll(late), true)
 })
 
+test('a node of the always-writable mode that is cut off confirms the settings that it knows, but no limit', async () => {
+  const cluster = new WiredCluster(3, ['--redis-mode=always-writable'])
+  await cluster.startAll()
+  const alone = cluster.node(2)
+  assert.equal(lineOf(await cluster.run(alone, 'CONFIG SET hz 20')), '+OK')
+  cluster.network.partition([alone.name], ['n1', 'n2'], 'both')
+  assert.equal(lineOf(await cluster.run(alone, 'CONFIG SET hz 20')), '+OK')
+  assert.match(lineOf(await cluster.run(alone, keeping)), /^-ERR CONFIG SET needs a majority/)
+})
+
 test('a change of a limit is not acknowledged until the Redis group has it, and the core finishes it', async () => {
   const story = await Story.begin(['d1'])
   const { cluster, core, leader } = story
