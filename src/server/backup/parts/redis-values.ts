@@ -1,7 +1,7 @@
 // The commands that write a saved value.
 import { finish } from '../../../base/util/index.ts'
 import { formatDouble } from '../../../redis/codec/index.ts'
-import { dumpValue, noDeduplication, type Value } from '../../../redis/rdb/index.ts'
+import { dumpValue, type Value } from '../../../redis/rdb/index.ts'
 import { packed } from './part-restore.ts'
 import type { Command } from './redis-calls.ts'
 import type { SavedValue } from './saved-database.ts'
@@ -31,10 +31,7 @@ export function sizeOfValue({ key, value }: SavedValue): ValueSize {
 
 /** Returns a RESTORE command, which writes all or nothing, and gets BUSYKEY if the key exists. */
 export function restoreCommandOf({ key, value, expiresAt }: SavedValue): Command {
-  // Only the newest encoding of a stream tells when its consumers were last active.
-  const whole =
-    value.type === 'stream' ? { ...value, deduplication: value.deduplication ?? noDeduplication } : value
-  const payload = finish(dumpValue(whole, Number.POSITIVE_INFINITY)) ?? ''
+  const payload = finish(dumpValue(value, Number.POSITIVE_INFINITY)) ?? ''
   return ['RESTORE', key, Number.isFinite(expiresAt) ? timeOf(expiresAt) : '0', payload, 'ABSTTL']
 }
 
