@@ -275,6 +275,7 @@ test('a user sees only the documents that it may read, and changes only an index
     'bob on >pw %R~d* +@search',
     'eve on >pw ~* +@hash',
     'joe on >pw ~[d]* +@search',
+    'app on >pw ~* +@read +@write -@dangerous',
   ]
   await story.run(story.roles[0], 'AUTH root secret', ...users.map((user) => `ACL SETUSER ${user}`))
   await story.pass(1_000)
@@ -287,6 +288,15 @@ test('a user sees only the documents that it may read, and changes only an index
     )
     assert.equal(await as('bob', count), '*1 :12')
     assert.match(await as('joe', 'FT.CREATE j PREFIX 1 [d] SCHEMA n TAG'), /^-NOPERM/)
+    assert.equal(await as('app', count), '*1 :12')
+    for (const line of [
+      'FT.DROPINDEX i DD',
+      'FT.TAGVALS i t',
+      'FT._LIST',
+      'FT.INFO i',
+      'FT.CREATE j SCHEMA n TAG',
+    ])
+      assert.match(await as('app', line), /^-NOPERM/)
     for (const line of ['FT.INFO i', 'FT.CREATE j SCHEMA n TAG'])
       assert.match(await as('ann', line), /^-NOPERM/)
     for (const line of [
@@ -333,6 +343,10 @@ test('an index counts towards maxmemory, evicted keys leave it, and a full node 
   await story.run(leader, create, count)
   await story.pass(500)
   const indexBytes = await figure('used_memory_search_indexes')
+  assert.match(
+    await story.run(leader, 'INFO search'),
+    new RegExp(`search_used_memory_indexes:${indexBytes} `),
+  )
   assert.ok(indexBytes > 20_000 && (await figure('used_memory')) === withoutIndex + indexBytes)
   await story.run(leader, `CONFIG SET maxmemory ${withoutIndex + 5_000}`)
   assert.match(

@@ -46,10 +46,13 @@ export function flagsOf(name: string): readonly string[] {
 
 /** Returns the ACL categories of a command. `flags` are all its flags in COMMAND INFO. */
 export function categoriesOf(name: string, flags: readonly string[]): readonly string[] {
+  const listed = byName.get(name)?.categories ?? []
+  if (subjectOf(name) === 'search')
+    return categories.filter((category) => category === 'search' || listed.includes(category))
   const own = namesOfTrue({
     [subjectOf(name)]: true,
     read: flags.includes('readonly') && subjectOf(name) !== 'scripting',
-    ...Object.fromEntries([...flags, ...(byName.get(name)?.categories ?? [])].map((flag) => [flag, true])),
+    ...Object.fromEntries([...flags, ...listed].map((flag) => [flag, true])),
     slow: !flags.includes('fast'),
     dangerous: flags.includes('admin') || hasFlag(name, 'dangerous'),
   })

@@ -16,8 +16,17 @@ export interface Facts {
   readonly arity: number
   readonly group: Group
   readonly flags?: readonly Flag[]
-  /** The ACL categories that follow from no other fact. */
-  readonly categories?: readonly (Group | 'admin' | 'blocking' | 'read' | 'write')[]
+  /** The ACL categories that follow from no other fact. A search command has only these and `search`, as in Redis. */
+  readonly categories?: readonly (
+    | Group
+    | 'admin'
+    | 'blocking'
+    | 'read'
+    | 'write'
+    | 'dangerous'
+    | 'fast'
+    | 'slow'
+  )[]
   readonly subcommands?: readonly SubcommandRow[]
   /** Routing and permissions follow from the keys. A data command without any needs the permission for all. */
   readonly keys?: KeyRange | undefined

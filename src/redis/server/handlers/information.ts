@@ -34,6 +34,7 @@ const sections: readonly Section[] = [
   { name: 'Replication', read: ({ server }) => replicationFields(server) },
   { name: 'CPU', read: ({ server }) => cpuFields(server) },
   { name: 'Modules', read: moduleFields },
+  { name: 'Search', isExtra: true, read: ({ server }) => searchFields(server) },
   {
     name: 'Commandstats',
     isExtra: true,
@@ -257,6 +258,10 @@ function moduleFields(client: Client): Fields {
     ({ name, version }) => `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
   )
   return { module: lines }
+}
+
+function searchFields({ admin }: ServerState): Fields {
+  return withHuman('search_used_memory_indexes', admin.limits.consistent?.data.indexBytes?.() ?? 0)
 }
 
 function cpuFields({ admin }: ServerState): Fields {
