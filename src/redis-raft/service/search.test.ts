@@ -71,6 +71,7 @@ test('indexes and aliases belong to their database, and end with a flush', async
   )
   const run = (...lines: string[]): Promise<string> => story.run(story.roles[1], ...lines)
   assert.match(await run(create, 'FT.ALIASADD a i'), /^-Index already exists -Alias already exists$/)
+  assert.equal(await run('FT.CREATE a PREFIX 1 x SCHEMA n TAG'), '-Index already exists')
   assert.equal(await run('FT.ALTER a SCHEMA ADD u TAG', 'FT.SEARCH a @u:{x} NOCONTENT'), '+OK *2 :1 d1')
   assert.equal(await run('FT.ALIASUPDATE b i', 'FT.ALIASDEL a', 'FT.INFO a'), '+OK +OK -Unknown index name')
   assert.equal(await run('SWAPDB 0 1', all, 'SELECT 1', all), '+OK *2 :1 d2 +OK *2 :1 d1')

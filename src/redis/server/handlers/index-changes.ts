@@ -32,7 +32,8 @@ export function* createIndex(search: SearchCall): Steps<Reply> {
   if (!search.backend.allowsIndexes()) return notUpgraded
   const definition = module().parseDefinition(args)
   if ('error' in definition) return definition
-  const exists = definitionsOf(search).get(name) !== undefined
+  // An index with the name of an alias would take over the queries of that alias.
+  const exists = definitionsOf(search).find(name) !== undefined
   return (
     refusalOf(search, definition) ??
     (exists ? { error: 'Index already exists' } : yield* store(search, name, definition))
