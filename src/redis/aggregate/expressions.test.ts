@@ -170,3 +170,21 @@ test('a predicate names its properties, and does not hold if a value is missing'
   assert.deepEqual(rows.map(predicate.holds), [true, false, false, false])
   assert.deepEqual(parsePredicate('@a =='), { error: "ERR Syntax error at offset 5 near ''" })
 })
+
+test('in a predicate, a missing property makes only its own comparison or condition false', () => {
+  const holds = (text: string): boolean => {
+    const predicate = parsePredicate(text)
+    assert.ok(!('error' in predicate))
+    return predicate.holds(predicate.properties.map((name) => (name === 'one' ? 1 : undefined)))
+  }
+  for (const text of [
+    '@none==1 || @one==1',
+    '(@none>0 && @one>0) || @one',
+    '@none || @one',
+    '!(@none==1)',
+    '!(@none && @one)',
+  ])
+    assert.equal(holds(text), true, text)
+  for (const text of ['@none!=1', '@none==@other', '@one && @none<1', '@none', '!@none'])
+    assert.equal(holds(text), false, text)
+})

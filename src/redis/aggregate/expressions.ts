@@ -25,6 +25,8 @@ export interface Bindings {
   /** Returns the slot of the matched terms, or undefined if the rows are not documents. */
   readonly slotOfTerms: () => number | undefined
   readonly parameter: (name: string) => string | undefined
+  /** Makes a missing property false as an operand of `||` and `&&`, and a comparison with it false. Otherwise it is an error. */
+  readonly isMissingFalse?: true
 }
 
 const matchedTermsMax = 100
@@ -61,6 +63,7 @@ export function parsePredicate(text: string): Predicate | Refusal {
       slotOf: (name) => slots.getOrInsert(name, slots.size),
       slotOfTerms: () => undefined,
       parameter: () => undefined,
+      isMissingFalse: true,
     })
     const holds: Predicate['holds'] = (values) => {
       try {
@@ -101,21 +104,35 @@ class Compiler {
   #or(): Evaluate {
     const first = this.#and()
     if (this.#token !== '||') return first
-    const operands = [first]
-    while (this.#take('||')) operands.push(this.#and())
+    const operands = [this.#condition(first)]
+    while (this.#take('||')) operands.push(this.#condition(this.#and()))
     return (values, budget) => Number(operands.some((operand) => isTrue(operand(values, budget))))
   }
 
   #and(): Evaluate {
     const first = this.#comparison()
     if (this.#token !== '&&') return first
-    const operands = [first]
-    while (this.#take('&&')) operands.push(this.#comparison())
+    const operands = [this.#condition(first)]
+    while (this.#take('&&')) operands.push(this.#condition(this.#comparison()))
     return (values, budget) => Number(operands.every((operand) => isTrue(operand(values, budget))))
   }
 
   #comparison(): Evaluate {
-    return this.#chain(comparisons, this.#sum)
+    const operands: Evaluate[] = []
+    const evaluate = this.#chain(comparisons, () => {
+      const operand = this.#sum()
+      operands.push(operand)
+      return operand
+    })
+    return operands.length === 1 ? evaluate : this.#condition(evaluate, operands)
+  }
+
+  /** Applies `isMissingFalse` to an expression with these operands. */
+  #condition(evaluate: Evaluate, operands: readonly Evaluate[] = [evaluate]): Evaluate {
+    if (this.#bindings.isMissingFalse !== true) return evaluate
+    const slots = operands.flatMap((operand) => this.#slots.get(operand) ?? [])
+    return (values, budget) =>
+      slots.some((slot) => values[slot] === undefined) ? 0 : evaluate(values, budget)
   }
 
   #sum(): Evaluate {
