@@ -71,6 +71,20 @@ test('nothing is loaded for dropped rows, and a LIMIT of the matches ends the se
   assert.deepEqual(aggregate('LIMIT 0 0', fruits), [4])
 })
 
+test('of the MAX and the LIMIT of one sort, the later one gives the count', () => {
+  for (const [steps, numbers] of Object.entries({
+    'SORTBY 1 @n MAX 2 LIMIT 0 4': '0,1,2,3',
+    'SORTBY 1 @n MAX 2 APPLY @n AS n LIMIT 2 2': '2,3',
+    'SORTBY 1 @n MAX 3 LIMIT 0 1': '0',
+    'SORTBY 1 @n LIMIT 0 1 LIMIT 3 2': '3,4',
+    'LIMIT 1 1 SORTBY 2 @n DESC MAX 2': '7,6',
+    'LIMIT 0 2 LOAD 1 n SORTBY 2 @n DESC': '8,7',
+    'LIMIT 0 0 SORTBY 1 @n MAX 2': '',
+    'SORTBY 1 @n MAX 3 FILTER @n>0 LIMIT 0 5': '1,2',
+  }))
+    assert.equal(String(aggregate(steps, numbered(9)).slice(1)).replaceAll('n,', ''), numbers, steps)
+})
+
 test('a LIMIT of unsorted rows applies after the SORTBY that follows it', () => {
   assert.deepEqual(aggregate('LIMIT 0 1 SORTBY 2 @n DESC', fruits), [4, ['n', '5']])
   assert.deepEqual(aggregate('SORTBY 1 @n LIMIT 0 2 SORTBY 2 @n DESC', fruits), [4, ['n', '4'], ['n', '2']])

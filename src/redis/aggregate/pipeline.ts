@@ -30,7 +30,7 @@ export function planPipeline<Doc>(
   if (steps.length > stepCountMax)
     return refusalOf(refused(`An aggregation can have at most ${stepCountMax} steps`))
   const plan = new Plan(source, options)
-  const ordered = withSortsBeforeLimits(steps)
+  const ordered = withJoinedLimits(steps)
   for (const [place, step] of ordered.entries()) {
     try {
       plan.add(step, ordered.slice(place + 1))
@@ -43,23 +43,41 @@ export function planPipeline<Doc>(
 }
 
 /**
- * Swaps a LIMIT of unsorted rows with a SORTBY that follows it directly. Redis sorts first in that case, and clients write the
- * steps in the order of their calls.
+ * Joins the SORTBY and LIMIT steps that have only LOAD and APPLY between them, as Redis does, because clients write the steps in
+ * the order of their calls. The sort comes first, and of MAX and LIMIT the later one gives the count.
  */
-function withSortsBeforeLimits(steps: readonly Step[]): Step[] {
+function withJoinedLimits(steps: readonly Step[]): Step[] {
   const ordered: Step[] = []
   let isSorted = false
   for (const step of steps) {
-    const isSwapped = step.kind === 'sort' && !isSorted && ordered.at(-1)?.kind === 'limit'
-    ordered.splice(isSwapped ? -1 : ordered.length, 0, step)
+    const at = ordered.findLastIndex(dropsOrMovesRows)
+    const before = ordered[at]
+    if (step.kind === 'sort' && before?.kind === 'limit' && !isSorted) {
+      // `LIMIT 0 0` asks only for the total.
+      const count = before.count > 0 && Number.isFinite(step.countMax) ? step.countMax : before.count
+      ordered.splice(at, 1)
+      ordered.push(withoutMax(step), { ...before, count })
+    } else {
+      if (step.kind === 'limit' && before?.kind === 'limit') ordered.splice(at, 1)
+      if (step.kind === 'limit' && before?.kind === 'sort') ordered[at] = withoutMax(before)
+      ordered.push(step)
+    }
     if (step.kind === 'sort' || step.kind === 'group') isSorted = step.kind === 'sort'
   }
   return ordered
 }
 
+function withoutMax(step: StepOf<'sort'>): Step {
+  return { ...step, countMax: Number.POSITIVE_INFINITY }
+}
+
+function dropsOrMovesRows({ kind }: Step): boolean {
+  return kind !== 'apply' && kind !== 'load'
+}
+
 /** Returns how many of the first rows the steps can use. */
 function rowsNeededBy(steps: readonly Step[]): number {
-  const step = steps.find(({ kind }) => kind !== 'apply' && kind !== 'load')
+  const step = steps.find(dropsOrMovesRows)
   return step?.kind === 'limit' ? step.offset + step.count : Number.POSITIVE_INFINITY
 }
 

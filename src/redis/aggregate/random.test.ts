@@ -78,8 +78,8 @@ function randomStep(random: SeededRandom): Modelled<(rows: Row[]) => Row[]> {
     [sort, (rows) => sorted(rows, name, direction)],
     [`${sort} MAX ${count}`, (rows) => sorted(rows, name, direction).slice(0, count)],
     [`SORTBY 4 @m ${direction} @a DESC`, (rows) => sorted(sorted(rows, 'a', 'DESC'), 'm', direction)],
-    // The APPLY keeps a later SORTBY from changing places with the LIMIT.
-    [`LIMIT ${offset} ${count} APPLY @a AS a`, (rows) => rows.slice(offset, offset + count)],
+    // The filters keep the LIMIT from being joined with its neighbours.
+    [`FILTER 1 LIMIT ${offset} ${count} FILTER 1`, (rows) => rows.slice(offset, offset + count)],
     [
       `GROUPBY 1 @a REDUCE ${first} AS b REDUCE ${second} AS m`,
       (rows) =>
