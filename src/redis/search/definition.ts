@@ -25,7 +25,7 @@ export interface Definition extends Coverage {
 /** With these Redis saves memory and loses features. Here an index keeps all features, and FT.INFO reports the flags. */
 const indexFlags = ['NOFREQS', 'NOFIELDS', 'NOOFFSETS', 'NOHL', 'MAXTEXTFIELDS']
 /** Each replica builds its index from the keys that it has, so none could tell which keys SKIPINITIALSCAN left out. */
-const unsupportedOptions = ['SKIPINITIALSCAN', 'TEMPORARY']
+const unsupportedOptions = ['SKIPINITIALSCAN', 'TEMPORARY', 'INDEXALL']
 const textOptions = ['ON', 'FILTER', 'LANGUAGE', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD']
 /** As in Redis, FT.ALTER passes this many TEXT fields only with MAXTEXTFIELDS. */
 const narrowTextCountMax = 32

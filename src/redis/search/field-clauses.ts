@@ -2,7 +2,7 @@
  * The clauses of a query for TAG, NUMERIC, GEO and VECTOR fields. A parameter can stand for each tag, number and value.
  *
  *     tags       = "{" tag ("|" tag)* "}"
- *     tag        = string | "w" string | ["*"] characters ["*"]
+ *     tag        = "w" string | ["*"] (string | characters) ["*"]
  *     range      = "[" ["("] number [[","] ["("] number] "]" | ("==" | "!=" | "<" | "<=" | ">" | ">=") number
  *     circle     = "[" longitude latitude radius ("m" | "km" | "mi" | "ft") "]"
  *     within     = "[" "VECTOR_RANGE" radius parameter "]"
@@ -36,11 +36,13 @@ const bits = new DataView(new ArrayBuffer(8))
 /** Reads one tag of a list. */
 export function readTag(scanner: QueryScanner, isCaseSensitive: boolean): Wording {
   const fold = (text: string): string => (isCaseSensitive ? text : foldCase(text))
-  const next = scanner.peek()
-  if (next === '"' || next === "'") return exact(fold(withoutEscapes(scanner.quoted())))
   if (scanner.takesMatch(/w(?=')/y)) return readWildcard(scanner, fold)
   const isSuffix = scanner.takes('*')
-  const text = fold(scanner.takesParameter() ?? readBareTag(scanner))
+  const next = scanner.peek()
+  const isQuoted = next === '"' || next === "'"
+  const text = fold(
+    isQuoted ? withoutEscapes(scanner.quoted()) : (scanner.takesParameter() ?? readBareTag(scanner)),
+  )
   const isPrefix = scanner.takes('*')
   return isPrefix || isSuffix ? affix(text, isSuffix, isPrefix) : exact(text)
 }

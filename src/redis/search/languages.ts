@@ -56,7 +56,7 @@ const stemmers: Readonly<Record<string, (word: string) => string>> = {
   turkish,
 }
 /** Redis has these too. */
-const missingLanguages = ['basque', 'catalan', 'chinese', 'yiddish']
+const missingLanguages = ['basque', 'catalan', 'chinese', 'malay', 'tagalog', 'yiddish']
 /** A document's word has a stem only if it has this many bytes. */
 export const stemmedBytesMin = 4
 const stemmedBytesMax = 128

@@ -72,7 +72,9 @@ export function parseFields(args: Arguments, isJson: boolean): Map<string, Field
 }
 
 export function locationOf(identifier: string, isJson: boolean): Location {
-  return { identifier, path: isJson ? accepted(parsePath(identifier)) : undefined }
+  // Unlike the JSON commands, the indexes of Redis read `$name` as `$.name`.
+  const text = identifier.replace(/^\$(?=[\w*\x80-\xff])/, '$$.')
+  return { identifier, path: isJson ? accepted(parsePath(text)) : undefined }
 }
 
 /** Whether the values of a field are sorted in lower case. */

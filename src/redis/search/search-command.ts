@@ -169,15 +169,24 @@ function* valuesOf(
 ): Steps<Content> {
   const content: (string | null)[] = []
   for (const { property, name, location } of listed) {
-    const distance = execution.distances.get(property)?.[match.part.number]?.get(match.doc)
     const value =
-      distance === undefined
-        ? document && location && (yield* propertyAt(document, location, dialect))
-        : formatDouble(Number(distance.toPrecision(distanceDigitCount)))
+      computedValueOf(execution, match, property) ??
+      (document && location && (yield* propertyAt(document, location, dialect)))
     if (value !== undefined) content.push(name, value)
     if (execution.work.spend(lookupUnits + (value?.length ?? 0) / 16)) yield
   }
   return content
+}
+
+/** Returns the key or a distance of a match, or undefined if the property is neither. */
+function computedValueOf(
+  { distances }: Execution,
+  { part, doc }: Ranked,
+  property: string,
+): string | undefined {
+  if (property === '__key') return part.documents.keys.at(doc)
+  const distance = distances.get(property)?.[part.number]?.get(doc)
+  return distance === undefined ? undefined : formatDouble(Number(distance.toPrecision(distanceDigitCount)))
 }
 
 /** Returns what a reply has before the whole document: the distances, and the sorted property unless the document has it. */
