@@ -36,9 +36,9 @@ const queries = [
   ['mixed', 'a tag and a word', '@tags:{kind3} water'],
   ['range', 'a narrow range of numbers', '@number:[100 120]'],
 ] as const
-/** It matches most documents, loads each, and makes a group of each. */
+/** It matches all documents, loads each, and makes a group of each. */
 const longQuery =
-  'FT.AGGREGATE i *e* LOAD 1 @text GROUPBY 1 @text REDUCE COUNT 0 AS n SORTBY 2 @n DESC MAX 10 DIALECT 2'
+  'FT.AGGREGATE i * LOAD 1 @text GROUPBY 1 @text REDUCE COUNT 0 AS n SORTBY 2 @n DESC MAX 10 DIALECT 2'
 const longQueryMsMax = 600_000
 const clients = 16
 
