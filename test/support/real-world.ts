@@ -9,15 +9,13 @@ export const realTime: ClientTime = {
     return performance.now()
   },
   after(delayMs, callback) {
-    const event = { time: this.now + delayMs, sequence: 0, callback, cancelled: false }
     // These are deadlines of calls, whose connections keep the process alive.
-    setTimeout(() => {
-      if (!event.cancelled) callback()
-    }, delayMs).unref()
-    return event
+    const timer = setTimeout(callback, delayMs).unref()
+    return { time: this.now + delayMs, sequence: 0, callback, cancelled: false, timer }
   },
   cancel(event) {
     event.cancelled = true
+    if ('timer' in event) clearTimeout(event.timer as NodeJS.Timeout)
   },
   wait: (delayMs) => sleep(delayMs),
   note: () => undefined,
