@@ -7,7 +7,7 @@ import { type Abilities, databaseCount, shownName, tooManyDatabases } from './ta
 const remedy =
   'start Quorate with --redis-mode consistent, or move the data to a database from 1 to 15 with SWAPDB in Redis'
 /** The module type under which Redis saves the definitions of its search indexes. */
-const searchModuleType = 'scdtype00'
+const searchModuleType = 'ft_index0'
 
 /** The first pass over a file. It finds what the target would refuse before anything is written. */
 export class Survey implements Visitor {
