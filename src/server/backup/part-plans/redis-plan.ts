@@ -72,8 +72,9 @@ function targetText(facts: DatabaseFacts): string {
   const [name, keys] = [databaseName(target), counted(found.keyCount, 'key')]
   if (found.marker !== undefined && resumptionOf(found.marker, facts) === 'continue')
     return `${name}: ${continuationText(found.marker, facts.nowMs)}`
-  if (found.keyCount === 0) return `fills ${name}, which is empty`
-  if (onConflict === 'replace') return `DELETES the ${keys} of ${name} first`
+  const indexes = onConflict === 'replace' && target !== 'cluster' ? ', and drops any search index of it' : ''
+  if (found.keyCount === 0) return `fills ${name}, which is empty${indexes}`
+  if (onConflict === 'replace') return `DELETES the ${keys} of ${name} first${indexes}`
   return onConflict === 'keep' ? `adds the missing keys to the ${keys} of ${name}` : `${name} has ${keys}`
 }
 
