@@ -118,7 +118,10 @@ export class IndexedStore {
     const keys = present(this.#indexes.get(name), 'a case creates its index')
     if (command === 'FT.SEARCH') return keys.search(args, { version })
     if (command === 'FT.AGGREGATE') return keys.aggregate(args, { version })
-    const [reader, facts] = [keys.reader({ version }), { name, builtShare: 1, cursorCount: 0 }]
+    const [reader, facts] = [
+      keys.reader({ version }),
+      { name, builtShare: 1, cursors: { count: 0, allCount: 0, countMax: 1_024 } },
+    ]
     return keys.withView((view) =>
       finish(command === 'FT.INFO' ? view.info(facts, reader) : view.tagValues(args[0] as string, reader)),
     )

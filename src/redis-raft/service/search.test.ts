@@ -253,6 +253,10 @@ test('a cursor can be read at any node, and ends when it is idle, with its index
     cursorIn(await story.cluster.run(one, cursor + options))
   const read = (id: Reply): Promise<string> => story.run(other, `FT.CURSOR READ i ${id}`)
   const [first, idle, deleted] = [await open(), await open(' MAXIDLE 500'), await open()]
+  assert.match(
+    await story.run(one, 'FT.INFO i'),
+    /\*8 \+global_idle :3 \+global_total :3 \+index_capacity :1024 \+index_total :3 /,
+  )
   await story.run(leader, 'DEL d2')
   assert.match(await read(first), new RegExp(`\\*2 n 2 :${first}$`))
   assert.match(await story.run(one, `FT.CURSOR READ i ${first} COUNT 5`), /n 3 \*2 n 4 :0$/)

@@ -1,4 +1,4 @@
-import type { Cursor, Refusal } from '../search/index.ts'
+import type { Cursor, IndexFacts, Refusal } from '../search/index.ts'
 import type { LiveIndex } from './live-index.ts'
 
 /** A cursor of FT.AGGREGATE, with its owner. */
@@ -57,8 +57,9 @@ export class Cursors {
     return found
   }
 
-  countOf(index: LiveIndex): number {
-    return [...this.#open.values()].filter((open) => open.index === index).length
+  countsOf(index: LiveIndex): IndexFacts['cursors'] {
+    const count = [...this.#open.values()].filter((open) => open.index === index).length
+    return { count, allCount: this.#open.size, countMax: userCountMax }
   }
 
   remove(id: number): void {

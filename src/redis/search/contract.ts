@@ -102,7 +102,6 @@ export interface IndexFacts {
   readonly name: string
   /** From 0 to 1. It is 1 when the build has ended. */
   readonly builtShare: number
-  /** The open cursors of this index, and those of all indexes, which default to the same. */
-  readonly cursorCount: number
-  readonly allCursorCount?: number
+  /** The open cursors of this index and of all indexes, and how many one user can have. */
+  readonly cursors: { readonly count: number; readonly allCount: number; readonly countMax: number }
 }

@@ -1,4 +1,5 @@
 // FT.INFO. The names and their order are those of Redis, without the figures that describe only its own structures.
+// In RESP2, go-redis reads the cursors, the errors and the statistics of fields by position, so these must lack no entry.
 import type { Reply } from '../codec/index.ts'
 import type { IndexFacts, Reader } from './contract.ts'
 import type { Definition } from './definition.ts'
@@ -22,7 +23,7 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
   const positionCount = sum(({ terms }) => terms.counts().positionCount)
   const positionBytes = sum(({ terms }) => terms.counts().positionCount * (terms.counts().isWide ? 4 : 2))
   const invertedBytes = sum(({ terms }) => terms.heldBytes())
-  const { cursorCount, allCursorCount = cursorCount } = facts
+  const { cursors } = facts
   return statusMap({
     index_name: facts.name,
     index_options: definition.flags.map((status) => ({ status })),
@@ -54,9 +55,10 @@ export function infoOf(snapshot: Snapshot, facts: IndexFacts, reader: Reader, do
     indexing: Number(facts.builtShare < 1),
     percent_indexed: { double: facts.builtShare },
     cursor_stats: statusMap({
-      global_idle: allCursorCount,
-      global_total: allCursorCount,
-      index_total: cursorCount,
+      global_idle: cursors.allCount,
+      global_total: cursors.allCount,
+      index_capacity: cursors.countMax,
+      index_total: cursors.count,
     }),
     ...(definition.hasOwnStopWords && { stopwords_list: [...definition.stopWords] }),
     'Index Errors': errorsOf(failures.get(wholeIndex), reader),

@@ -11,7 +11,7 @@ export const limits = {
   /** All arguments of a query. */
   argumentCount: 50_000,
   /** The bytes of all arguments of a definition. */
-  definitionBytes: 1_048_576,
+  definitionBytes: 262_144,
   /** The words, tags and numbers of one document, and how many different words and tags it can have. */
   documentValueCount: 1_000_000,
   documentTermCount: 200_000,

@@ -9,7 +9,7 @@ import { alterDefinition, type Definition, parseDefinition } from './index.ts'
 import { OpenTerms } from './open-terms.ts'
 
 const small = { openCount: 16, openBytes: 1e9, sealedCount: 512, sealedBytes: 1e9 }
-const facts = { name: 'i', builtShare: 1, cursorCount: 0 }
+const facts = { name: 'i', builtShare: 1, cursors: { count: 0, allCount: 0, countMax: 1_024 } }
 const wordsUpTo = (count: number): string => Array.from({ length: count }, (_, at) => `w${at}`).join(' ')
 const keysOf = (keys: IndexedKeys, query: string): unknown =>
   keys.search([query, 'NOCONTENT', 'DIALECT', '2'])

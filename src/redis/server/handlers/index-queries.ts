@@ -20,6 +20,8 @@ export interface SearchCall {
 /** How long a query waits for its index to catch up. In a transaction or script, all other clients wait with it. */
 const waitMsMax = { toplevel: 30_000, multi: 1_000, lua: 1_000 }
 
+const noCursors = { count: 0, allCount: 0, countMax: 0 }
+
 export const notWritable: Refusal = {
   error:
     'MISCONF The disk is full. Changes of indexes, cursors, and queries that must delete expired keys are refused.',
@@ -67,7 +69,7 @@ export function describeIndex(search: SearchCall): Steps<Reply> {
     search,
     function* (view, reader, index): Steps<Reply> {
       const { stored, builtShare, engine } = index
-      const facts = { name: stored.name, builtShare, cursorCount: backend.cursors?.countOf(index) ?? 0 }
+      const facts = { name: stored.name, builtShare, cursors: backend.cursors?.countsOf(index) ?? noCursors }
       const refusal = refusalOfPrefixes(call.client.login, request, 'read', engine.definition.prefixes)
       return refusal ?? (yield* view.info(facts, reader))
     },
