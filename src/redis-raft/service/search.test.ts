@@ -149,7 +149,7 @@ test('a long query ends soon after its client has left, also through a follower,
     connection.call(all.split(' '), 100_000).catch(() => undefined)
     await story.pass(1_200)
     assert.equal(queryCount(), 1)
-    connection.close()
+    connection.close('the client gives up')
     await story.pass(1_200)
     assert.equal(queryCount(), 0)
   }

@@ -142,7 +142,7 @@ function* offerByScore(
   { work }: Execution,
 ): Steps<void> {
   const { keyRanks } = part.documents
-  // A doc whose key has this rank, or a later one, is known to lose a tie with the last leader. Many docs of a tag have one score.
+  // A doc whose key has this rank, or a later one, is known to lose a tie with the last leader. The docs of a tag often tie.
   let losingRank = docCountMax
   let threshold = Number.NEGATIVE_INFINITY
   for (let at = 0; ; at++) {
