@@ -24,9 +24,7 @@ function foundBy(reading: Reading): string[] {
   const query = ['@n:[50 +inf]', 'LIMIT', '0', '1000']
   const [, ...rest] = finish(present(reading.view, 'it is ready').search(query, reader)) as Reply[]
   reading.close()
-  return rest
-    .flatMap((key, at) => (at % 2 === 0 ? `${key} ${(rest[at + 1] as { map: Reply[] }).map}` : []))
-    .sort()
+  return rest.flatMap((key, at) => (at % 2 === 0 ? `${key} ${rest[at + 1]}` : [])).sort()
 }
 
 /** The same by a scan. */
