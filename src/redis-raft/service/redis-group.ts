@@ -464,14 +464,16 @@ export class RedisGroup implements Routes {
   }
 
   /**
-   * Chooses where the log's events come from. Under the planner only a voter uses its replica: a learner may be far behind, and a
-   * replica that has left the group receives nothing.
+   * Chooses where the log's events come from. A replica that is not in the group receives nothing: it has left, or it is that of
+   * a learner that was added during a rolling upgrade. Under the planner only a voter uses its replica, because a learner may be
+   * far behind.
    */
   #chooseEvents({ group, machine }: Running): void {
     const { number, placements, directory, nodes } = this.#options
     const isPlanned = placements.isActive
     const { voters, learners } = group.replicas
-    if (!isPlanned || directory.locate(number).voters.includes(this.self))
+    const location = directory.locate(number)
+    if (location.voters.includes(this.self) || (!isPlanned && location.learners.includes(this.self)))
       this.#events.useReplica(machine, false)
     else this.#events.useTail(machine, false)
     this.#events.keep(isPlanned || nodes.list().ids.length > voters.length + learners.length, machine)
