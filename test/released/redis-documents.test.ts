@@ -27,8 +27,14 @@ test('documents and indexes are refused while a node of the release remains, and
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node)) })),
   )
   const [first, , old] = servers as [Server, Server, Server]
-  old.node.build = await releasedBuild(previousRelease)
+  // New founders would raise the cluster version if the old one started late, so all begin with the release.
+  for (const node of cluster.nodes) node.build = await releasedBuild(previousRelease)
   await cluster.start()
+  for (const node of cluster.nodes.slice(0, 2)) {
+    await node.end('SIGTERM')
+    node.build = undefined
+    await node.startReady()
+  }
   await until(first, 'SET text 1', /OK/)
   // Without the old node, a new one leads.
   await old.node.end('SIGTERM')
