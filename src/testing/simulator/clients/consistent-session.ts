@@ -90,8 +90,9 @@ export class ConsistentSession {
   #outcomeOf(commands: readonly AtomicCommand[], form: Form, all: readonly Reply[]): AtomicOutcome {
     const isRefusal = (reply: Reply): boolean => errorOf(reply)?.startsWith('NOAUTH') === true
     let last = all.at(-1) ?? null
-    // Access control was switched on between MULTI and EXEC.
-    if (Array.isArray(last) && last.length > 0 && last.every(isRefusal)) last = last[0]
+    // Access control was switched on between MULTI and EXEC. A node that knows this and still lacks the roles says NOPERM.
+    const isDenial = (reply: Reply): boolean => /^(NOAUTH|NOPERM)/.test(errorOf(reply) ?? '')
+    if (Array.isArray(last) && last.length > 0 && last.every(isDenial)) last = last[0]
     const error = form === 'transaction' && last === null ? 'ABORTED by WATCH' : errorOf(last)
     if (error?.startsWith('OUTCOMEUNKNOWN')) return { kind: 'unknown' }
     if (all.some(isRefusal)) this.connection.close('it must log in')
