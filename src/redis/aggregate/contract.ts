@@ -3,7 +3,13 @@ import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 
 /** The value of a property. A string has one character for each byte. A property that a row lacks is `undefined`. */
-export type Value = string | number | null | readonly Value[] | Entry
+export type Value = string | number | null | readonly Value[] | Entry | Selection
+
+/** All values at a JSON path. Steps compute with the first, and a reply has the text of all. */
+export interface Selection {
+  readonly first: string | number | null
+  readonly text: string
+}
 
 /** A row that the reducer COLLECT has gathered: alternating names and values. */
 export interface Entry {

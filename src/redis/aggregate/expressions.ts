@@ -13,7 +13,7 @@ import type { Predicate, Refusal, Value } from './contract.ts'
 import { builtins } from './functions.ts'
 import { Budget, depthMax, expressionBytesMax, type Refused, refusalOf, refused, shown } from './limits.ts'
 import { comparisons, type Operator, products, raise, sums } from './operators.ts'
-import { isList, isTrue, numberOf } from './values.ts'
+import { isList, isTrue, numberOf, operandOf } from './values.ts'
 
 /** Returns the value of an expression for a row. Throws `Refused`. */
 export type Evaluate = (values: readonly (Value | undefined)[], budget: Budget) => Value
@@ -98,7 +98,9 @@ class Compiler {
     this.#advance()
     const evaluate = this.#or()
     if (this.#token !== '') throw this.#syntaxError()
-    return evaluate
+    // A property on its own is copied whole, so a selection keeps its text.
+    const slot = this.#slots.get(evaluate)
+    return slot === undefined ? evaluate : (values, budget) => values[slot] ?? evaluate(values, budget)
   }
 
   #or(): Evaluate {
@@ -214,7 +216,7 @@ class Compiler {
       const value = values[slot]
       if (value === undefined)
         throw refused(`${shown(name)}: has no value, consider using EXISTS if applicable`)
-      return value
+      return operandOf(value)
     }
     this.#slots.set(evaluate, slot)
     return evaluate

@@ -24,7 +24,7 @@
  *
  * Sources: the command reference and the search manual of Redis 8, and where they are silent, the replies of RediSearch 2.10.
  */
-export type { Options, Predicate, Refusal, Result, Source, Value } from './contract.ts'
+export type { Options, Predicate, Refusal, Result, Selection, Source, Value } from './contract.ts'
 export { parsePredicate } from './expressions.ts'
 export { planPipeline } from './pipeline.ts'
 export { sortedIndexes } from './sorting.ts'

@@ -5,7 +5,7 @@ import { IdentityMap } from './identity-map.ts'
 import { type Budget, refused, shown } from './limits.ts'
 import { orderBy, type SortSlot, sort, TopRows } from './sorting.ts'
 import type { Reduction } from './step-parser.ts'
-import { compareValues, identityOf, numberOf, sizeOf, sizeOfRow, type Values } from './values.ts'
+import { compareValues, identityOf, numberOf, operandOf, sizeOf, sizeOfRow, type Values } from './values.ts'
 import { keywordOf, type SortKey, Words, withoutAt } from './words.ts'
 
 export interface Accumulator {
@@ -137,7 +137,7 @@ function extreme({ nextSlot, budget }: Arguments, sign: 1 | -1): Reducer {
     let best: Value = null
     return {
       add(values) {
-        const value = numberOf(values[slot]) ?? values[slot] ?? null
+        const value = numberOf(values[slot]) ?? operandOf(values[slot]) ?? null
         if (value === null || Number.isNaN(value)) return
         const isNumber = typeof value === 'number'
         const isComparable = best !== null && isNumber === (typeof best === 'number')

@@ -2,7 +2,7 @@ import { assert, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Result, Value } from './contract.ts'
 import { Budget } from './limits.ts'
-import { formatNumber, formatUnits, isList, itemsOf, measureList, sizeOf } from './values.ts'
+import { formatNumber, formatUnits, isList, isSelection, itemsOf, measureList, sizeOf } from './values.ts'
 
 /** A row with more names and values than this is measured in steps. */
 const shortRowMax = 256
@@ -58,6 +58,7 @@ function* repliesOf(values: readonly Value[], budget: Budget): Steps<Reply[]> {
   for (const value of values) {
     if (typeof value === 'number') replies.push(formatNumber(value))
     else if (typeof value === 'string' || value === null) replies.push(value)
+    else if (isSelection(value)) replies.push(value.text)
     else {
       const items = yield* repliesOf(itemsOf(value), budget)
       replies.push(isList(value) ? items : { map: items })

@@ -3,7 +3,7 @@ import { isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reader, Refusal, Source, Value } from './contract.ts'
 import { type Budget, bytesPerUnit, Refused, refused } from './limits.ts'
 import type { Load } from './step-parser.ts'
-import type { Values } from './values.ts'
+import { isSelection, type Values } from './values.ts'
 
 export interface Row<Doc> {
   /** A group has no document. */
@@ -98,7 +98,8 @@ export class Scope<Doc> {
     const budget = this.#budget
     const store = (row: Row<Doc>, value: Value | undefined): boolean => {
       row.values[slot] = value
-      budget.pace(typeof value === 'string' ? readUnits + value.length / bytesPerUnit : readUnits)
+      const text = isSelection(value) ? value.text : value
+      budget.pace(typeof text === 'string' ? readUnits + text.length / bytesPerUnit : readUnits)
       return true
     }
     function* storeLater(row: Row<Doc>, steps: Steps<Value | undefined | Refusal>): Steps<void> {

@@ -2,7 +2,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import { parseFloatArgument } from '../commands/index.ts'
 import { formatGeneral } from '../lua/index.ts'
-import type { Entry, Value } from './contract.ts'
+import type { Entry, Selection, Value } from './contract.ts'
 import { type Budget, bytesPerUnit } from './limits.ts'
 
 /** The values of a row. Each property has its slot, which is an index into them. */
@@ -24,6 +24,17 @@ export function isList(value: Value | undefined): value is readonly Value[] {
   return Array.isArray(value)
 }
 
+export function isSelection(value: Value | undefined): value is Selection {
+  return typeof value === 'object' && value !== null && 'first' in value
+}
+
+/** Returns the value that steps compute with. */
+export function operandOf<Other extends Value | undefined>(
+  value: Selection | Other,
+): Exclude<Other, Selection> | Selection['first'] {
+  return isSelection(value) ? value.first : (value as Exclude<Other, Selection>)
+}
+
 export function itemsOf(value: readonly Value[] | Entry): readonly Value[] {
   return isList(value) ? value : value.map
 }
@@ -31,6 +42,7 @@ export function itemsOf(value: readonly Value[] | Entry): readonly Value[] {
 /** Returns the number that a value is or spells, or undefined. */
 export function numberOf(value: Value | undefined): number | undefined {
   if (typeof value === 'number') return value
+  if (isSelection(value)) return numberOf(value.first)
   return typeof value === 'string' && value.length <= numeralBytesMax ? parseFloatArgument(value) : undefined
 }
 
@@ -43,6 +55,7 @@ export function formatNumber(number: number): string {
 
 export function isTrue(value: Value): boolean {
   if (typeof value === 'number') return value !== 0
+  if (isSelection(value)) return isTrue(value.first)
   return value !== null && (typeof value === 'string' ? value : itemsOf(value)).length > 0
 }
 
@@ -56,6 +69,7 @@ export function compareValues(one: Value, other: Value, budget: Budget): number 
     budget.spend(Math.min(one.length, other.length) / bytesPerUnit)
     return one < other ? -1 : one === other ? 0 : 1
   }
+  if (isSelection(one) || isSelection(other)) return compareValues(operandOf(one), operandOf(other), budget)
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null)
     return rankOf(one) - rankOf(other)
   const [items, otherItems] = [itemsOf(one), itemsOf(other)]
@@ -77,6 +91,7 @@ export function identityOf(value: Value, budget: Budget): string {
   budget.spend(typeof value === 'string' ? 1 + value.length / bytesPerUnit : 2)
   if (typeof value === 'string') return `${value.length}:${value}`
   if (typeof value === 'number' || value === null) return `${value};`
+  if (isSelection(value)) return identityOf(value.first, budget)
   let identity = '['
   for (const item of itemsOf(value)) identity += identityOf(item, budget)
   return `${identity}]`
@@ -87,6 +102,7 @@ export function sizeOf(value: Value | undefined): number {
   if (typeof value === 'string') return slotBytes + headerBytes + value.length
   if (typeof value === 'number') return slotBytes + headerBytes
   if (value === undefined || value === null) return slotBytes
+  if (isSelection(value)) return sizeOf(value.first) + sizeOf(value.text)
   const items = itemsOf(value)
   return listSizes.get(items) ?? remember(items, sizeOfRow(items))
 }

@@ -15,7 +15,7 @@ import { Execution } from './execution.ts'
 import { Hits } from './hits.ts'
 import { inKeyOrder, type PartMatches } from './key-order.ts'
 import { accepted, beyondLimit, limits, orRefusal, refusalOf } from './limits.ts'
-import { allProperties, locate, operandAt } from './properties.ts'
+import { allProperties, arraysDialect, locate, operandAt, selectionAt } from './properties.ts'
 import { columnValue, loadSortValue } from './ranking.ts'
 import { Request, withTimeout } from './request.ts'
 import type { Field, Location } from './schema.ts'
@@ -112,9 +112,10 @@ function* matchesOf(execution: Execution): Generator<Match | undefined, void, vo
 
 function sourceOf(execution: Execution, dialect: number, isScored: boolean): Source<Match> {
   const { definition } = execution.snapshot
+  const hasSelections = definition.on === 'json' && dialect >= arraysDialect
   function* loaded(match: Match, location: Location): Steps<Value | undefined> {
     const document = execution.load(match)
-    return document && (yield* operandAt(document, location, dialect))
+    return document && (yield* (hasSelections ? selectionAt : operandAt)(document, location))
   }
   function* allFields(match: Match): Steps<(readonly [string, Value])[]> {
     const document = execution.load(match)
@@ -125,6 +126,7 @@ function sourceOf(execution: Execution, dialect: number, isScored: boolean): Sou
     ])
   }
   const attribute = (field: Field) => (match: Match) => {
+    if (hasSelections) return orRefusal(loaded(match, field))
     const value = columnValue(field, match.part, match.doc)
     return value === null ? orRefusal(loadSortValue(execution, match, field)) : value
   }

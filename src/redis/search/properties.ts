@@ -1,5 +1,6 @@
 // Reads the values of a document that a reply, a sort or an expression asks for.
 import { type Steps, stepsOf } from '../../base/util/index.ts'
+import type { Selection } from '../aggregate/index.ts'
 import { formatDouble } from '../codec/index.ts'
 import { contentsOf, documentText, kindOf, valuesAt } from '../json/index.ts'
 import { parseNumber } from './arguments.ts'
@@ -35,18 +36,21 @@ export function* propertyAt(
   const texts = yield* textsAt(document, location)
   const [first] = texts
   if (first === undefined || document.type === 'hash') return first
-  if (dialect >= arraysDialect) return `[${texts.join()}]`
-  switch (kindOf(first)) {
+  return dialect >= arraysDialect ? `[${texts.join()}]` : shownJson(first)
+}
+
+function shownJson(text: string): string | null {
+  switch (kindOf(text)) {
     case 'string':
-      return contentsOf(first)
+      return contentsOf(text)
     case 'boolean':
-      return first === 'true' ? '1' : '0'
+      return text === 'true' ? '1' : '0'
     case 'null':
       return null
     case 'number':
-      return /[.e]/.test(first) ? formatDouble(Number(first)) : first
+      return /[.e]/.test(text) ? formatDouble(Number(text)) : text
     default:
-      return first
+      return text
   }
 }
 
@@ -54,11 +58,20 @@ export function* propertyAt(
 export function* operandAt(
   document: Document,
   location: Location,
-  dialect = 1,
 ): Steps<string | number | null | undefined> {
-  const text = yield* propertyAt(document, location, dialect)
+  const text = yield* propertyAt(document, location)
   const isNumeric = 'type' in location && location.type === 'NUMERIC'
   return isNumeric && typeof text === 'string' ? (parseNumber(text) ?? text) : text
+}
+
+/** Returns all values at the path of a JSON document, or undefined if it has none. An array begins with its first element. */
+export function* selectionAt(document: Document, location: Location): Steps<Selection | undefined> {
+  const texts = yield* textsAt(document, location)
+  let [first] = texts
+  if (first === undefined) return undefined
+  if (kindOf(first) === 'array')
+    [first = 'null'] = yield* textsAt(document, locationOf(`${location.identifier}[0]`, true))
+  return { first: kindOf(first) === 'number' ? Number(first) : shownJson(first), text: `[${texts.join()}]` }
 }
 
 /** Returns all names and values of a document, alternating. A JSON document has the one name `$`. */
