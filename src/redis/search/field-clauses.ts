@@ -22,7 +22,7 @@ import {
 } from './query.ts'
 import type { QueryScanner } from './query-scanner.ts'
 import type { Field } from './schema.ts'
-import { foldCase, isSpace, withoutEscapes } from './words.ts'
+import { foldCase, isSpace, withoutPunctuationEscapes } from './words.ts'
 
 const metersPerUnit = new Map([
   ['m', 1],
@@ -39,10 +39,8 @@ export function readTag(scanner: QueryScanner, isCaseSensitive: boolean): Wordin
   if (scanner.takesMatch(/w(?=')/y)) return readWildcard(scanner, fold)
   const isSuffix = scanner.takes('*')
   const next = scanner.peek()
-  const isQuoted = next === '"' || next === "'"
-  const text = fold(
-    isQuoted ? withoutEscapes(scanner.quoted()) : (scanner.takesParameter() ?? readBareTag(scanner)),
-  )
+  const given = next === '"' || next === "'" ? scanner.quoted() : scanner.takesParameter()
+  const text = fold(given === undefined ? readBareTag(scanner) : withoutPunctuationEscapes(given))
   const isPrefix = scanner.takes('*')
   return isPrefix || isSuffix ? affix(text, isSuffix, isPrefix) : exact(text)
 }

@@ -15,8 +15,8 @@ export interface OpenSegment extends Segment {
   readonly terms: OpenTerms
 }
 
-/** The distance between the values of a multi-valued text, so that a phrase stays within one. */
-const valueGap = 100
+/** The unused positions between the values of a multi-valued text, as in Redis. They keep a phrase within one value. */
+const valueGap = 99
 /** A column has an empty text in place of a longer one, which a sort then reads from the document. */
 const columnTextBytesMax = 1_024
 const stemUnits = 1_000

@@ -33,7 +33,7 @@ import { beyondLimit, limits, lookupUnits, Refused, unsupported, type Work } fro
 import { type Clause, noClause, type Query, type VectorQuery, type Wording, withProximity } from './query.ts'
 import { QueryScanner } from './query-scanner.ts'
 import type { Field, FieldType } from './schema.ts'
-import { foldCase, WordReader } from './words.ts'
+import { foldCase, WordReader, withoutPunctuationEscapes } from './words.ts'
 
 export interface QueryOptions {
   readonly dialect: number
@@ -195,7 +195,8 @@ class QueryParser {
   }
 
   #wordText(): string {
-    const text = this.#scanner.takesParameter() ?? this.#scanner.word()
+    const parameter = this.#scanner.takesParameter()
+    const text = parameter === undefined ? this.#scanner.word() : withoutPunctuationEscapes(parameter)
     this.#work.add(text.length)
     return foldCase(text)
   }

@@ -7,7 +7,7 @@ export const defaultStopWords: readonly string[] = [
   ...'that the their then there these they this to was will with'.split(' '),
 ]
 
-const [backslash, space] = [0x5c, 0x20]
+const [backslash, space, underscore] = [0x5c, 0x20, 0x5f]
 /** The bits of a byte's class. A byte without any separates words. */
 const [inWord, needsFolding, isDropped] = [1, 2, 4]
 /** The control characters except for the tab. */
@@ -49,12 +49,22 @@ function foldAscii(byte: number): number {
   return byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte
 }
 
-export function withoutEscapes(text: string): string {
+/** Returns a quoted tag or a parameter without its escapes. A backslash before a letter or digit stays, as in `C:\temp`. */
+export function withoutPunctuationEscapes(text: string): string {
+  return withoutEscapes(text, (byte) => byte === underscore || !isWordByte(byte))
+}
+
+export function withoutEscapes(text: string, isEscapable?: (byte: number) => boolean): string {
   if (!text.includes('\\')) return text
   const bytes = new Uint8Array(text.length)
   let size = 0
   for (let at = 0; at < text.length; at++) {
-    if (text.charCodeAt(at) === backslash && at + 1 < text.length) at++
+    if (
+      text.charCodeAt(at) === backslash &&
+      at + 1 < text.length &&
+      (isEscapable?.(text.charCodeAt(at + 1)) ?? true)
+    )
+      at++
     bytes[size++] = text.charCodeAt(at)
   }
   return latin1FromBytes(bytes.subarray(0, size))
