@@ -197,7 +197,7 @@ test('at three nodes of Quorate', async (t) => {
     'a stream restarts a worker, ends on request, and stops at a record that fails',
     async (inner) => {
       const stream = run(inner, 'words.ts --state-dir kept')
-      process.kill((await stream.workers(1))[0] ?? 0, 'SIGKILL')
+      process.kill((await stream.workers(1))[0] ?? assert.fail('no worker runs'), 'SIGKILL')
       await stream.workers(2)
       stream.child.kill('SIGTERM')
       await stream.ends(0, /words runs as a stream on 1 worker.*restarting/s)

@@ -1,5 +1,6 @@
 // Reads information about processes from /proc. A launcher may have started a server, so the process that a test spawned is not
 // always the one that serves.
+import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 /** Returns the id of the process that listens on host:port; undefined if there is none. */
@@ -62,6 +63,7 @@ export function anonymousBytes(pid: number): number {
 
 /** A process and all its descendants, parents before children. */
 export function processTree(root: number): number[] {
+  assert.ok(root > 0, 'the tree of process 0 would be the whole machine')
   const parents = new Map<number, number>()
   for (const pid of processIds()) {
     const parent = parentOf(pid)

@@ -65,7 +65,7 @@ if (isOwnNode) {
   const crash = async (): Promise<void> => {
     const [node] = nodes
     // At once: to look for its descendants takes a moment.
-    process.kill(node?.pid ?? 0, 'SIGKILL')
+    process.kill(node?.pid ?? assert.fail('no such node'), 'SIGKILL')
     await node?.end('SIGKILL')
     node?.start()
   }
