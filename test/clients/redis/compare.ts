@@ -26,7 +26,8 @@ after(() => server?.stop())
 test('docs/reference/compatibility/redis.md has every command of Redis, as one that exists or is missing', async () => {
   const [answer = ''] = await server.ask([['COMMAND', 'LIST']])
   const names = answer.split('\r\n').flatMap((line) => (/^[a-z]/.test(line) ? [line.toUpperCase()] : []))
-  const found = Object.values(listed).flatMap((some) => some.filter((name) => !notInRedis.includes(name)))
+  const isInRedis = (name: string): boolean => !notInRedis.includes(name.replace(/\|.*/, ''))
+  const found = Object.values(listed).flat().filter(isInRedis)
   assert.deepEqual(found.sort(), names.sort())
 })
 
