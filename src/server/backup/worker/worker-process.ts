@@ -11,6 +11,8 @@ import type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } fr
 
 /** A small young generation suffices, because the data is in buffers. V8 would grow it to several times the live memory. */
 const semiSpaceMiBMax = 4
+/** glibc returns a freed buffer of this size to the system. It would raise the threshold by itself, and keep ever more memory. */
+const mappedBytesMin = 128 * 1024
 
 export interface WorkerHost {
   readonly calls: NodeCalls
@@ -41,6 +43,7 @@ async function runProcess(
   const { fork } = process.getBuiltinModule('node:child_process')
   const child = fork(programPath(), [JSON.stringify(order)], {
     execArgv: [`--max-semi-space-size=${semiSpaceMiBMax}`],
+    env: { MALLOC_MMAP_THRESHOLD_: `${mappedBytesMin}`, ...process.env },
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
