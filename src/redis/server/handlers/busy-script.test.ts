@@ -4,6 +4,7 @@ import { time } from '../../../../test/support/local-store.ts'
 import { type LineClient, serveRedis } from '../../../../test/support/redis-lines.ts'
 import { serveWithUsers } from '../../../../test/support/redis-users.ts'
 import { attemptTimes } from '../../scripting/index.ts'
+import { pausesOf } from './busy-script.ts'
 
 const endless = `EVAL "redis.call('incr', 'n') while true do pcall(function() while true do end end) end" 0`
 
@@ -75,4 +76,22 @@ test('only an administrator kills the script of another user', { timeout: 60_000
     assert.equal(await ask(killer, 'SCRIPT KILL'), '+OK')
     assert.match(await reply, /^-ERR Script killed/)
   }
+})
+
+test('the pauses of a script do not count towards the threshold of BUSY', () => {
+  let nowMs = 0
+  let seen: { readonly isBusy: boolean } | undefined
+  const server = {
+    admin: { options: { time: { monotonicMs: () => nowMs } }, settings: { current: { busyMs: 5_000 } } },
+    turns: { pauseFor: () => [] },
+    clients: [{ link: { replyDuring: (script: typeof seen) => (seen = script) } }],
+  }
+  const call = { client: { server, login: {} }, engine: { announce: () => undefined } }
+  const pause = pausesOf(...([call, { command: { name: 'EVAL' } }] as unknown as Parameters<typeof pausesOf>))
+  const isBusyAfterEachSecond = Array.from({ length: 5 }, () => {
+    nowMs += 3_000
+    Array.from(pause?.(1_000) ?? [])
+    return seen?.isBusy
+  })
+  assert.deepEqual(isBusyAfterEachSecond, [false, false, false, false, true])
 })

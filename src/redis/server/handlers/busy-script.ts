@@ -29,6 +29,8 @@ class BusyScript implements EarlyReplier {
   isBusy = false
   /** When the script began, on the monotonic clock. It is set at the first pause. */
   beganMs: number | undefined
+  /** Its time without the pauses. Its limits count the same time, so a busy node still ends a stuck loop before any BUSY. */
+  runningMs = 0
   readonly #user: string | undefined
   readonly #kind: 'SCRIPT' | 'FUNCTION'
   readonly #engine: Engine
@@ -126,9 +128,9 @@ export function pausesOf(call: Call, request: Request): ScriptCaller['pause'] {
 function* pause(client: Client, script: BusyScript, workMs: number): Steps<void> {
   const { admin, turns } = client.server
   const isFirst = script.beganMs === undefined
-  const nowMs = admin.options.time.monotonicMs()
-  script.beganMs ??= nowMs - workMs
-  const becomesBusy = !script.isBusy && nowMs - script.beganMs >= admin.settings.current.busyMs
+  script.beganMs ??= admin.options.time.monotonicMs() - workMs
+  script.runningMs += workMs
+  const becomesBusy = !script.isBusy && script.runningMs >= admin.settings.current.busyMs
   script.isBusy ||= becomesBusy
   if (isFirst || becomesBusy) replyToWaiting(client, script)
   yield* turns.pauseFor(script, workMs)
