@@ -20,13 +20,15 @@ const before = {
   headers: await headersAt(other, 0),
 }
 
-const { trace } = await import('@opentelemetry/api')
-const { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } = await import(
-  '@opentelemetry/sdk-trace-node'
-)
+const { context, propagation, trace } = await import('@opentelemetry/api')
+const { AsyncLocalStorageContextManager } = await import('@opentelemetry/context-async-hooks')
+const { W3CTraceContextPropagator } = await import('@opentelemetry/core')
+const { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } = await import('@opentelemetry/sdk-trace')
 const exporter = new InMemorySpanExporter()
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] })
-provider.register()
+const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] })
+context.setGlobalContextManager(new AsyncLocalStorageContextManager())
+propagation.setGlobalPropagator(new W3CTraceContextPropagator())
+trace.setGlobalTracerProvider(provider)
 const inSpan = (name: string, work: () => Promise<unknown>): Promise<unknown> =>
   trace.getTracer('test').startActiveSpan(name, (span) => work().finally(() => span.end()))
 
