@@ -113,9 +113,12 @@ function* matchesOf(execution: Execution): Generator<Match | undefined, void, vo
 function sourceOf(execution: Execution, dialect: number, isScored: boolean): Source<Match> {
   const { definition } = execution.snapshot
   const hasSelections = definition.on === 'json' && dialect >= arraysDialect
-  function* loaded(match: Match, location: Location): Steps<Value | undefined> {
+  function* loaded(match: Match, location: Location, singleStandsAlone = false): Steps<Value | undefined> {
     const document = execution.load(match)
-    return document && (yield* (hasSelections ? selectionAt : operandAt)(document, location))
+    if (document === undefined) return undefined
+    return yield* hasSelections
+      ? selectionAt(document, location, singleStandsAlone)
+      : operandAt(document, location)
   }
   function* allFields(match: Match): Steps<(readonly [string, Value])[]> {
     const document = execution.load(match)
@@ -126,7 +129,8 @@ function sourceOf(execution: Execution, dialect: number, isScored: boolean): Sou
     ])
   }
   const attribute = (field: Field) => (match: Match) => {
-    if (hasSelections) return orRefusal(loaded(match, field))
+    // As in Redis, a single SORTABLE value is an array only after LOAD.
+    if (hasSelections) return orRefusal(loaded(match, field, field.flags.has('SORTABLE')))
     const value = columnValue(field, match.part, match.doc)
     return value === null ? orRefusal(loadSortValue(execution, match, field)) : value
   }

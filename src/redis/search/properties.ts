@@ -64,14 +64,22 @@ export function* operandAt(
   return isNumeric && typeof text === 'string' ? (parseNumber(text) ?? text) : text
 }
 
-/** Returns all values at the path of a JSON document, or undefined if it has none. An array begins with its first element. */
-export function* selectionAt(document: Document, location: Location): Steps<Selection | undefined> {
+/**
+ * Returns all values at the path of a JSON document, or undefined if it has none. An array begins with its first element. With
+ * `singleStandsAlone`, a single value that is no array is returned as it is.
+ */
+export function* selectionAt(
+  document: Document,
+  location: Location,
+  singleStandsAlone: boolean,
+): Steps<Selection | Selection['first'] | undefined> {
   const texts = yield* textsAt(document, location)
-  let [first] = texts
-  if (first === undefined) return undefined
-  if (kindOf(first) === 'array')
-    [first = 'null'] = yield* textsAt(document, locationOf(`${location.identifier}[0]`, true))
-  return { first: kindOf(first) === 'number' ? Number(first) : shownJson(first), text: `[${texts.join()}]` }
+  let [text] = texts
+  if (text === undefined) return undefined
+  const isArray = kindOf(text) === 'array'
+  if (isArray) [text = 'null'] = yield* textsAt(document, locationOf(`${location.identifier}[0]`, true))
+  const first = kindOf(text) === 'number' ? Number(text) : shownJson(text)
+  return singleStandsAlone && texts.length === 1 && !isArray ? first : { first, text: `[${texts.join()}]` }
 }
 
 /** Returns all names and values of a document, alternating. A JSON document has the one name `$`. */
