@@ -53,13 +53,21 @@ export async function readProcesses(
 }
 
 /** For a node that has just become ready. Its supervisor reads no data, so it shows how fast the cores were during this start. */
-export function readStartWork(node: AgeingNode): Reading {
+export function readStart(node: AgeingNode, durationMs: number): Reading[] {
   const times = Object.entries(processesOf(node).own).map(([name, pid]) => [name, processorMs(pid)] as const)
   const parts = Object.fromEntries(times)
   const { supervisor = 0, ...withData } = parts
   assert.ok(supervisor > 0, `${node.name} has no supervisor`)
-  const value = Object.values(withData).reduce((a, b) => a + b, 0) / supervisor
-  return { subject: node.name, measure: 'restart work', value, parts }
+  const workMs = Object.values(withData).reduce((a, b) => a + b, 0)
+  return [
+    {
+      subject: node.name,
+      measure: 'restart time',
+      value: durationMs / supervisor,
+      parts: { durationMs, supervisor },
+    },
+    { subject: node.name, measure: 'restart work', value: workMs / supervisor, parts },
+  ]
 }
 
 /** The file system also counts deleted files that are still open. */

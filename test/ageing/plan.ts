@@ -22,7 +22,7 @@ const paceMargin = 1.05
 const retainedShare = 0.18
 const roundsMax = 960
 const roundMsMin = 1_250
-const restartsMax = 32
+const restartsMax = 64
 const restartEveryMsMin = 36_000
 
 export function bytesPerSecondOf({ durationMs, volumeBytes, turnovers }: Plan): number {

@@ -13,7 +13,7 @@ import {
   type Reading,
   readBackupAge,
   readProcesses,
-  readStartWork,
+  readStart,
   readStore,
   readVolume,
 } from './gauges.ts'
@@ -131,8 +131,7 @@ async function restartInTurn(): Promise<void> {
     const stoppedMs = elapsedMs()
     // The work for clients would count as that of the start.
     await load.pauseFor(node.start())
-    record({ subject: node.name, measure: 'restart time', value: Math.round(elapsedMs() - stoppedMs) })
-    record(readStartWork(node))
+    record(...readStart(node, Math.round(elapsedMs() - stoppedMs)))
   }
 }
 

@@ -17,7 +17,7 @@ const plan: Plan = {
 const units: Partial<Record<Measure, number>> = {
   'open files': 1,
   steps: 1,
-  'restart time': 1_000,
+  'restart time': 1,
   'restart work': 1,
   age: 1_000,
 }
@@ -74,7 +74,12 @@ const cases: Record<string, readonly [series: Record<string, string>, ...violati
   'a restart that the machine delays passes': [{ 'n3: restart time': '3 | 3 3 | 3 | 9 3' }],
   'restarts that all take longer fail': [
     { 'n3: restart time': '3 | 3 9 | 4 | 6 7' },
-    'n3: restart time went from 3.0 s to 6.0 s, 2.00 times',
+    'n3: restart time went from 3.0 to 6.0, 2.00 times',
+  ],
+  'one fast restart at first passes': [{ 'n3: restart time': '8 | 6 8 8 8 8 8 | 8 | 8 8 8 8 8 8' }],
+  'one fast restart at the end hides no growth': [
+    { 'n3: restart time': '6 | 6 6 6 6 | 7 | 6 8 8 8' },
+    'n3: restart time went from 6.0 to 7.0, 1.17 times',
   ],
   'a measure without samples fails': [
     { 'n3: restart time': '3 | 3 | 3 |' },

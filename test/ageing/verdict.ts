@@ -31,7 +31,7 @@ export type Measure =
   | 'live memory'
   | 'disk'
   | 'open files'
-  /** From the start of the command until the node is ready. */
+  /** The time from the start of the command until the node is ready, over the CPU time of its supervisor. */
   | 'restart time'
   /** The CPU time of a start in the processes with data, over that in their supervisor. */
   | 'restart work'
@@ -59,13 +59,16 @@ const backupAgeMsMax = 60_000
 const mebibyte = 1024 * 1024
 const bytes: Rule = { unit: 'MiB', perUnit: mebibyte, summarize: mean }
 
-/** Requests under way only add memory, and other work on the machine only adds time. So the least of these values counts. */
+/**
+ * Requests under way only add memory, so its least value counts. Other work on the machine only adds time, but the log that a
+ * start replays varies too. So the faster half of the restarts counts, and no single one decides.
+ */
 const rules: Readonly<Record<Growing, Rule>> = {
   'resident memory': bytes,
   'live memory': { ...bytes, summarize: least },
   disk: bytes,
   'open files': { unit: '', perUnit: 1, summarize: mean },
-  'restart time': { unit: 's', perUnit: 1_000, summarize: least },
+  'restart time': { unit: '', perUnit: 1, summarize: meanOfLowerHalf },
   'restart work': { unit: '', perUnit: 1, summarize: mean },
   store: bytes,
 }
@@ -150,6 +153,10 @@ function valuesOf(
 
 function least(values: readonly number[]): number {
   return Math.min(...values)
+}
+
+function meanOfLowerHalf(values: readonly number[]): number {
+  return mean(values.toSorted((a, b) => a - b).slice(0, Math.ceil(values.length / 2)))
 }
 
 function sum(values: readonly number[]): number {
