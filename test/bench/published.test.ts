@@ -34,7 +34,8 @@ function rowsOf(id: string): Row[] {
 function describeRun({ commit, date, machine, versions, settings }: Result): string {
   const { cores, processor, node, syncMicroseconds } = machine
   const redis = /v=(\S+)/.exec(versions.redis ?? '')?.[1]
-  const peers = Object.entries({ etcd: versions.etcd, Kafka: versions.kafka, Redis: redis })
+  const { etcd, kafka, redisearch, hnswlib } = versions
+  const peers = Object.entries({ etcd, Kafka: kafka, Redis: redis, RediSearch: redisearch, hnswlib })
     .filter(([, version]) => version !== undefined)
     .map((peer) => peer.join(' '))
   return [
