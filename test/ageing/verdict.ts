@@ -60,8 +60,8 @@ const mebibyte = 1024 * 1024
 const bytes: Rule = { unit: 'MiB', perUnit: mebibyte, summarize: mean }
 
 /**
- * Requests under way only add memory, so its least value counts. Other work on the machine only adds time, but the log that a
- * start replays varies too. So the faster half of the restarts counts, and no single one decides.
+ * The least live memory counts, because requests under way only add to it. The faster half of the restarts counts, because other
+ * work on the machine only slows them. The fastest one alone would be chance, since each replays a log of another length.
  */
 const rules: Readonly<Record<Growing, Rule>> = {
   'resident memory': bytes,
