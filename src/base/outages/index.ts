@@ -6,6 +6,6 @@
  *
  * Files in reading order: `write-guard`, `outages`, `pending-input`.
  */
-export { type Outages, outagesOf, stallMsMin } from './outages.ts'
+export { delayMsMin, type Outages, outagesOf, stallMsMin } from './outages.ts'
 export { readPendingInput } from './pending-input.ts'
-export { abandonedError, type Caller, type CallHistory, delayMsMin, WriteGuard } from './write-guard.ts'
+export { abandonedError, type Caller, type CallHistory, WriteGuard } from './write-guard.ts'

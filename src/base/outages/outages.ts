@@ -2,6 +2,8 @@ import type { Time } from '../io/index.ts'
 
 /** A tick that is at least this late shows a stall: the process has not run. */
 export const stallMsMin = 250
+/** A write that has waited this long counts as delayed, because its client may have given up on it. */
+export const delayMsMin = 500
 /** The input that has piled up during a stall is read within this time. */
 const backlogMsMax = 500
 /** A partition is noticed about this long after it began. */
@@ -12,7 +14,8 @@ const retransmissionMsMax = 120_000
 /**
  * The times at which this node was out of touch: its process did not run (a _stall_), or it was cut off from the majority of a
  * group. Input from such a time may be much older than it looks. A _freeze_ is a stall in which the machine received no packets
- * either. Times are monotonic.
+ * either. An _isolation_ is a cut-off from the core in which packets vanish. It can spread to a client at any time, also to one
+ * that was heard after it began. Times are monotonic.
  */
 export class Outages {
   /** Whether this node has no peer, so that its clients have nowhere else to write. */
@@ -26,6 +29,8 @@ export class Outages {
    * partition.
    */
   #partitionedAtMs = Number.NEGATIVE_INFINITY
+  /** When the last isolation ended. Infinity while it lasts. */
+  #isolatedUntilMs = Number.NEGATIVE_INFINITY
   /** The number of connections and calls whose delayed requests were dropped. */
   abandonedCount = 0
   /** Pending while it is unknown whether the last stall was a freeze. */
@@ -61,6 +66,12 @@ export class Outages {
     }
     this.#lostGroups = groups
     if (groups.length > 0) this.#expectRetransmissions(nowMs, nowMs - this.cutOffAtMs + noticeMs)
+  }
+
+  /** Records whether this node is isolated at present. */
+  reportIsolation(nowMs: number, isIsolated: boolean): void {
+    if (isIsolated) this.#isolatedUntilMs = Number.POSITIVE_INFINITY
+    else if (this.isIsolated) this.#isolatedUntilMs = nowMs
   }
 
   /**
@@ -99,14 +110,31 @@ export class Outages {
     return this.#lostGroups.length > 0
   }
 
+  get isIsolated(): boolean {
+    return this.#isolatedUntilMs === Number.POSITIVE_INFINITY
+  }
+
+  /** Whether a client that was last heard at `heardMs` may have given up while its close could not arrive. */
+  mayHaveMissedClose(heardMs: number, nowMs: number): boolean {
+    return heardMs < this.cutOffAtMs || this.#hasIsolationOutlasted(heardMs, nowMs)
+  }
+
   /** Whether input that is read now may have been sent into a partition, if its connection was last heard at `heardMs`. */
   mayBeRetransmitted(heardMs: number, nowMs: number): boolean {
-    return heardMs < this.cutOffAtMs && nowMs < this.#retransmittedByMs
+    if (nowMs >= this.#retransmittedByMs) return false
+    // Input that arrives during an isolation shows that the isolation has spared this client.
+    return this.isIsolated ? heardMs < this.cutOffAtMs : this.mayHaveMissedClose(heardMs, nowMs)
   }
 
   /** Whether a partition may still hide the close of a connection that was last heard at `heardMs`. */
   mayHideClose(heardMs: number, nowMs: number): boolean {
-    return heardMs < this.#partitionedAtMs && nowMs < this.#retransmittedByMs
+    if (nowMs >= this.#retransmittedByMs) return false
+    return heardMs < this.#partitionedAtMs || this.#hasIsolationOutlasted(heardMs, nowMs)
+  }
+
+  /** Whether an isolation went on for so long after `heardMs` that a client may have given up in it. */
+  #hasIsolationOutlasted(heardMs: number, nowMs: number): boolean {
+    return heardMs + delayMsMin <= Math.min(nowMs, this.#isolatedUntilMs)
   }
 }
 

@@ -23,11 +23,12 @@ class Story {
   }
 
   /** The node ticks, and is cut off from these groups. */
-  run(ms: number, lostGroups: readonly number[] = []): void {
+  run(ms: number, lostGroups: readonly number[] = [], isIsolated = false): void {
     for (let passedMs = 0; passedMs < ms; passedMs += tickMs) {
       this.time.advance(tickMs)
       this.outages.ticked(this.time.monotonicMs(), tickMs)
       this.outages.reportCutOff(this.time.monotonicMs(), lostGroups)
+      this.outages.reportIsolation(this.time.monotonicMs(), isIsolated)
     }
   }
 
@@ -141,7 +142,7 @@ test('a write does not outlast a partition that may have hidden the close of its
   assert.equal(story.check(), 'unseen')
 })
 
-test('a client that was heard during the partition is not cut off, so its write may wait', async () => {
+test('a write may wait for peers that were already down when it was read', async () => {
   const story = new Story()
   story.run(1_000, [0])
   story.read()
@@ -149,6 +150,38 @@ test('a client that was heard during the partition is not cut off, so its write 
   assert.equal(story.check(), 'wait')
   await story.guard.inputRead()
   assert.equal(story.check(), 'start')
+})
+
+test('a write that was read during an isolation does not outlast it by half a second', () => {
+  const verdictAfter = (isolatedMs: number, healedMs: number): Verdict => {
+    const story = new Story()
+    story.run(1_000, [0], true)
+    story.read()
+    story.run(isolatedMs, [0], true)
+    story.run(healedMs)
+    const verdict = story.check()
+    assert.equal(story.guard.mayHaveLeftUnseen(story.time.monotonicMs()), verdict === 'unseen')
+    return verdict
+  }
+  assert.equal(verdictAfter(300, 0), 'wait')
+  assert.equal(verdictAfter(300, 1_000), 'wait')
+  assert.equal(verdictAfter(500, 0), 'unseen')
+  assert.equal(verdictAfter(500, 1_000), 'unseen')
+})
+
+test('a connection that was heard during an isolation may deliver an abandoned write after it, and not before', () => {
+  const verdictAfter = (healedMs: number): Verdict => {
+    const story = new Story()
+    story.run(1_000, [0], true)
+    story.guard = story.connect()
+    story.run(3_000, [0], true)
+    story.run(healedMs)
+    story.read()
+    story.hasLeft = true
+    return story.check()
+  }
+  assert.equal(verdictAfter(0), 'start')
+  assert.equal(verdictAfter(1_000), 'left')
 })
 
 test('a group that stays offline does not hide a partition', () => {

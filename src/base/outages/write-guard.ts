@@ -1,6 +1,6 @@
 import { sleep, type Time } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
-import { type Outages, outagesOf } from './outages.ts'
+import { delayMsMin, type Outages, outagesOf } from './outages.ts'
 import { readPendingInput } from './pending-input.ts'
 
 /**
@@ -28,8 +28,6 @@ export interface CallHistory {
   retransmittedByMs: number
 }
 
-/** A write that has waited this long counts as delayed, because its client may have given up on it. */
-export const delayMsMin = 500
 /**
  * How long to wait for the rest of a client's input after a partition. TCP first retransmits one segment. The other segments and
  * the close follow its acknowledgement, which may be delayed.
@@ -42,7 +40,8 @@ const retransmissionMs = 300
  *
  * 1. A write that was not delayed starts, also if its client has left: programs write and close.
  * 2. A delayed write starts only if its client is still there after all pending input was read.
- * 3. It does not start if this node was cut off after it last heard the client, because the close may not have arrived.
+ * 3. It does not start if this node was cut off, or has stayed isolated, after it last heard the client, because the close may
+ *    not have arrived.
  *
  * A write is delayed if it is retried, if it has waited for `delayMsMin`, or if an outage may have held it in the network. The
  * wait does not count if the client closed right after sending. A leader may still run a late write that can undo nothing; see
@@ -177,7 +176,7 @@ export class WriteGuard {
   check(nowMs: number): Verdict {
     if (!this.isDelayed(nowMs)) return 'start'
     if (this.#caller.hasLeft()) return this.#isFinished ? 'start' : this.#drop('left')
-    if (this.#heardMs < this.#outages.cutOffAtMs) return this.#drop('unseen')
+    if (this.#outages.mayHaveMissedClose(this.#heardMs, nowMs)) return this.#drop('unseen')
     if (this.#input === 'unread') this.#read()
     if (this.#input === 'reading') return 'wait'
     this.#input = undefined

@@ -86,6 +86,46 @@ test('a SET does not outlast a partition that has hidden the close of its client
   assert.equal(await story.run(other, 'GET order'), 'paid')
 })
 
+test('a partition that reaches the clients only after it was noticed leaves no abandoned SET or pop', async () => {
+  const story = await Story.begin()
+  const { network } = story.cluster
+  for (const [at, laterMs] of [
+    [0, 1_200],
+    [1, 1_200],
+    [1, 3_000],
+  ] as const) {
+    const [node, other] = [story.roles[at], story.roles[2]]
+    const writer = await story.end(story.cluster.connect(node))
+    const worker = await story.end(story.cluster.connect(node))
+    cut(story.cluster, node)
+    await story.pass(laterMs)
+    writer.call(['SET', 'order', 'pending'], 1_000).catch(ignore)
+    worker.call(['BLPOP', 'jobs', '0'], 1_000).catch(ignore)
+    await story.pass(10)
+    cut(story.cluster, node, ['clients'])
+    await story.pass(3_000)
+    assert.equal(await story.run(other, 'SET order paid', 'RPUSH jobs job'), '+OK :1')
+    network.heal()
+    network.partition([node.name], ['clients'], 'both')
+    await story.pass(4_000)
+    assert.equal(await story.run(other, 'GET order', 'LPOP jobs'), 'paid job', `node ${at}, ${laterMs} ms`)
+    network.heal()
+    await story.pass(10_000)
+  }
+})
+
+test('a write waits for a majority whose processes have ended, because that hides no close', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  const connection = await story.end(story.cluster.connect(follower))
+  for (const { machine } of [leader, other]) machine.kill()
+  await story.pass(1_000)
+  const reply = connection.call(['SET', 'order', 'paid'], 10_000)
+  await story.pass(2_000)
+  await story.end(Promise.all([leader, other].map((node) => story.cluster.start(node))))
+  assert.equal(lineOf([await story.end(reply)]), '+OK')
+})
+
 test('a pop that has waited behind a blocked request takes no job for a worker that has left', async () => {
   const story = await Story.begin()
   const [, follower, other] = story.roles

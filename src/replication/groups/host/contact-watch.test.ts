@@ -23,7 +23,7 @@ async function isFreeze({
   sharesMachine = false,
 }: Stall): Promise<boolean> {
   const time = new ManualTime()
-  const peers = { quorums: () => [], hasPeers: () => true, isSilent: () => false }
+  const peers = { quorums: () => [], hasPeers: () => true, isSilent: () => false, isConnected: () => true }
   const watch = new ContactWatch({ time, tickMs, pingIntervalMs, sharesMachine, ...peers })
   for (let ms = 0; ms < 3_000; ms += tickMs) {
     time.advance(tickMs)

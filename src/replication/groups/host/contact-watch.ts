@@ -18,6 +18,8 @@ export interface ContactWatchOptions {
   hasPeers(): boolean
   /** Whether the peer has no connection, or has not answered a ping. Never true for this node itself. */
   isSilent(peer: NodeId): boolean
+  /** Whether the connection to the peer is open. */
+  isConnected(peer: NodeId): boolean
 }
 
 /**
@@ -62,15 +64,23 @@ export class ContactWatch {
   }
 
   tick(): void {
-    const { time, tickMs, pingIntervalMs, sharesMachine, quorums, hasPeers, isSilent } = this.#options
+    const { time, tickMs, pingIntervalMs, sharesMachine, quorums, hasPeers, isSilent, isConnected } =
+      this.#options
     const outages = this.#outages
     const nowMs = time.monotonicMs()
     const lost: number[] = []
-    for (const { group, voters } of quorums())
-      if (voters.length > 0 && 2 * voters.filter(isSilent).length >= voters.length) lost.push(group)
+    let isIsolated = false
+    for (const { group, voters } of quorums()) {
+      const silent = voters.filter(isSilent)
+      if (voters.length === 0 || 2 * silent.length < voters.length) continue
+      lost.push(group)
+      // Peers that have ended have closed their connections, which shows that the network works.
+      if (group === 0) isIsolated = outages.isIsolated || silent.some(isConnected)
+    }
     outages.isAlone = !hasPeers()
     const lateMs = outages.ticked(nowMs, tickMs)
     outages.reportCutOff(nowMs, lost)
+    outages.reportIsolation(nowMs, isIsolated)
     if (outages.stallJudged !== undefined) return
     const isLong = lateMs >= Math.max(freezeMsMin, freezeIntervalsMin * pingIntervalMs)
     if (isLong && !sharesMachine && !outages.isAlone) outages.stallJudged = this.#judgeStall(lateMs)

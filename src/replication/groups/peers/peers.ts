@@ -156,6 +156,7 @@ export class Peers {
       quorums: () => this.#quorums(),
       hasPeers: () => this.#channels.size > 0,
       isSilent: (id) => this.#channels.get(id)?.isSilent === true,
+      isConnected: (id) => this.#channels.get(id)?.isOpen === true,
     })
     options.groups.onTick = () => this.#contact.tick()
   }
