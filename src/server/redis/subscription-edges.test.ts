@@ -130,9 +130,19 @@ test('a subscriber whose node is cut off gets a message that follows its SUBSCRI
     const [subscriber, other] = await story.end(Promise.all([cluster.connect(one), cluster.connect(one)]))
     const subscribed = clients.call(subscriber, `SUBSCRIBE ${cutMs}`)
     await story.pass(10)
-    const sent = clients.call(other, request).catch(() => undefined)
-    await story.pass(cutMs)
-    cluster.network.heal()
+    let isWaiting = true
+    const sent = clients
+      .call(other, request)
+      .catch(() => undefined)
+      .finally(() => {
+        isWaiting = false
+      })
+    // A node drops a write whose client is silent during a partition, so this client shows that it still waits.
+    for (let passedMs = 0; passedMs <= cutMs || isWaiting; passedMs += 100) {
+      if (passedMs === cutMs) cluster.network.heal()
+      if (isWaiting) clients.call(other, 'PING').catch(() => undefined)
+      await story.pass(100)
+    }
     await story.end(Promise.all([subscribed, sent]))
     await story.pass(1_000)
     return [subscriber.messages.length, subscriber.isClosed]
